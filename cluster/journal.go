@@ -29,6 +29,10 @@ import (
 
 const (
 	journalBytes = 4 << 20 // unless Tuning.JournalBytes is set
+	// The journal starts if so many times its size is free above the node's minimum, and stops if less than the second
+	// figure is free at all. bbolt fills its pages by half.
+	journalStartFactor = 4
+	journalStopFactor  = 2
 	// journalRetryPause follows a failure to create the file, which could otherwise keep filling a nearly full disk.
 	journalRetryPause = time.Minute
 
@@ -211,6 +215,10 @@ func (j *journaledLog) start(bytes int) error {
 // stop moves the journal's entries to the database, and removes its file. After an error, the log is intact and usable.
 func (j *journaledLog) stop() error {
 	defer j.lock()()
+	return j.stopLocked()
+}
+
+func (j *journaledLog) stopLocked() error {
 	if j.file == nil {
 		return j.removeFile() // a crash may have left one
 	}
@@ -289,6 +297,11 @@ func (j *journaledLog) StoreLog(l *raft.Log) error { return j.StoreLogs([]*raft.
 // StoreLogs implements raft.LogStore.
 func (j *journaledLog) StoreLogs(logs []*raft.Log) error {
 	defer j.lock()()
+	if j.file != nil && j.isDiskNearlyFull() {
+		if err := j.stopLocked(); err != nil {
+			return err
+		}
+	}
 	if j.file == nil || len(logs) == 0 {
 		return j.raftDisk.StoreLogs(logs)
 	}
@@ -313,6 +326,13 @@ func (j *journaledLog) StoreLogs(logs []*raft.Log) error {
 	longer := append(*j.tail.Load(), logs...) // readers never look beyond the length that they have loaded
 	j.tail.Store(&longer)
 	return nil
+}
+
+// isDiskNearlyFull reports whether a checkpoint could lack space. The journal would otherwise go on accepting entries
+// that neither the database nor the FSM can store.
+func (j *journaledLog) isDiskNearlyFull() bool {
+	use, err := j.fs.GetDiskUsage(j.path)
+	return err == nil && use.AvailBytes < uint64(journalStopFactor*j.state.blocks*blockBytes)
 }
 
 func (j *journaledLog) writeRecord() error {
@@ -413,7 +433,7 @@ func (r *Raft) StartJournal() {
 	defer r.releaseLog()
 
 	bytes := cmp.Or(r.opts.Tuning.JournalBytes, journalBytes)
-	if space, err := r.opts.Retention.Space(); err == nil && space.Spare < int64(bytes) {
+	if space, err := r.opts.Retention.Space(); err == nil && space.Spare < int64(journalStartFactor*bytes) {
 		return
 	}
 	if err := r.log.journal.start(bytes); err != nil {

@@ -446,7 +446,18 @@ func TestJournalDamageIsNoticed(t *testing.T) {
 	})
 }
 
-// TestJournalOnFullDisk restarts while the database has no space for a checkpoint.
+func TestJournalStopsBeforeTheDiskIsFull(t *testing.T) {
+	t.Parallel()
+	r := newJournalRig(t, 1)
+	mustSucceed(t, r.start(), r.log.StoreLogs(r.entries(1, 8)))
+	r.mem.TestingSetDiskUsage(vfs.DiskUsage{TotalBytes: 1 << 30, AvailBytes: testJournalBlocks * blockBytes})
+	mustSucceed(t, r.log.StoreLogs(r.entries(2, 8)))
+	if image := readImage(t, r.mem); image != nil || len(r.db.entries) != 2 {
+		t.Errorf("the database has %d entries, and the journal %d bytes", len(r.db.entries), len(image))
+	}
+}
+
+// TestJournalOnFullDisk restarts while a quota leaves the database no space for a checkpoint.
 func TestJournalOnFullDisk(t *testing.T) {
 	t.Parallel()
 	r := newJournalRig(t, 1)
