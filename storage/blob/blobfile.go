@@ -41,11 +41,10 @@ type blobFile struct {
 }
 
 // blobFS is the file system that Pebble uses. It registers the open tables of large blobs, so that
-// readers can take chunks directly from these files, and it syncs the tables of an ingest.
+// readers can take chunks directly from these files.
 type blobFS struct {
 	vfs.FS
-	files    *blobFiles
-	unsynced *unsyncedTables
+	files *blobFiles
 }
 
 // Open implements vfs.FS. It registers the SSTables of large blobs, so that readers can bypass Pebble and

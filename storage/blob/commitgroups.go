@@ -1,7 +1,6 @@
 package blob
 
 import (
-	"slices"
 	"sync"
 
 	"ringbin/storage/drive"
@@ -25,28 +24,11 @@ type commitGroups struct {
 }
 
 // tableCommit is a complete, staged table that waits for its commit.
-type tableCommit struct {
-	table   *stagedTable
-	pending *indexRow // for an ingest into an indexed database
-
-	err  error
-	done chan struct{} // closed when err is final
-}
+type tableCommit = sharedCommit[*stagedTable]
 
 // commit returns once a table is committed. One call in each group runs commitAll, which sets the tables' errors.
-func (g *commitGroups) commit(t *tableCommit, commitAll func([]*tableCommit)) error {
-	t.done = make(chan struct{})
-	gathered, leave := g.gateOf(t.table.drive).Join(t)
-	defer leave()
-
-	for group := range slices.Chunk(gathered, groupTablesMax) {
-		commitAll(group)
-		for _, member := range group {
-			close(member.done)
-		}
-	}
-	<-t.done
-	return t.err
+func (g *commitGroups) commit(t *stagedTable, commitAll func([]*tableCommit)) error {
+	return commitInGroup(g.gateOf(t.drive), groupTablesMax, t, commitAll)
 }
 
 // gateOf returns the gate of a drive, or that of the database for nil.
@@ -69,11 +51,8 @@ func (g *commitGroups) gateOf(d *drive.Drive) *gather.Gate[*tableCommit] {
 
 // prepareSync does the part of a complete table's fsync that its group cannot share.
 func (s *Store) prepareSync(t *stagedTable) error {
-	switch {
-	case s.lay.chunkCount(t.cid.Size()) > sharedSyncChunksMax:
+	if s.lay.chunkCount(t.cid.Size()) > sharedSyncChunksMax {
 		return t.syncAndClose()
-	case t.drive != nil:
-		return t.drive.WriteStaged(t.writer.out.WriteBack)
 	}
 	return t.writer.out.WriteBack()
 }
@@ -92,7 +71,7 @@ func runStep(group []*tableCommit, step func(*stagedTable) error) {
 	var wg sync.WaitGroup
 	for _, t := range group {
 		if t.err == nil {
-			wg.Go(func() { t.err = step(t.table) })
+			wg.Go(func() { t.err = step(t.item) })
 		}
 	}
 	wg.Wait()

@@ -3,20 +3,25 @@ package blob
 import (
 	"bytes"
 	"errors"
+	"fmt"
+	"io"
 	"maps"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"ringbin/storage"
 	"ringbin/storage/drive"
+	"ringbin/storage/pebbledb"
 	"ringbin/testcluster/testenv"
 )
 
@@ -153,10 +158,7 @@ func failOneSyncInAGroup(t *testing.T, drives []string) {
 	})
 
 	blobs := largeBlobs(4)
-	errs := make([]error, len(blobs))
-	inOneGroup(s, blobs, func(i int, b []byte) {
-		_, errs[i] = s.Put(t.Context(), storage.SumCID(b), bytes.NewReader(b), Mark{Generation: 1})
-	})
+	errs := putGroup(t, s, blobs)
 	if !errors.Is(errors.Join(errs...), syscall.ENOSPC) {
 		t.Fatalf("a blob is acknowledged although its sync failed: %v", errs)
 	}
@@ -228,4 +230,164 @@ func TestPowerLossInAGroup(t *testing.T) {
 			c.checkCrashes()
 		})
 	}
+}
+
+// putGroup uploads blobs in one group, and returns their errors. It recovers from a panic, as the HTTP server does.
+func putGroup(t *testing.T, s *Store, blobs [][]byte) []error {
+	t.Helper()
+	errs := make([]error, len(blobs))
+	inOneGroup(s, blobs, func(i int, b []byte) {
+		defer func() {
+			if p := recover(); p != nil {
+				errs[i] = fmt.Errorf("panic: %v", p)
+			}
+		}()
+		_, errs[i] = s.Put(t.Context(), storage.SumCID(b), bytes.NewReader(b), Mark{Generation: 1})
+	})
+	return errs
+}
+
+// TestFailedSyncLeavesNoLink: Pebble keeps the links of a failed ingest until it restarts.
+func TestFailedSyncLeavesNoLink(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		disk := vfs.NewMem()
+		var syncs atomic.Int64
+		s := openWatched(t, disk, nil, func(op errorfs.Op) error {
+			if isSync(op) && isStaged(op.Path) && syncs.Add(1) == 2 {
+				return syscall.ENOSPC
+			}
+			return nil
+		})
+		blobs := largeBlobs(4)
+		putGroup(t, s, blobs)
+		for _, b := range blobs {
+			_, err := s.Erase(storage.SumCID(b), 100)
+			must(t, err)
+		}
+		time.Sleep(time.Hour) // in the bubble's time
+		synctest.Wait()
+
+		dir := path.Join(testDir, storeDBDir)
+		names, err := disk.List(dir)
+		must(t, err)
+		for _, name := range names {
+			f, err := disk.Open(path.Join(dir, name))
+			must(t, err)
+			stored, err := io.ReadAll(f)
+			must(t, errors.Join(err, f.Close()))
+			if slices.ContainsFunc(blobs, func(b []byte) bool { return bytes.Contains(stored, b[:16]) }) {
+				t.Errorf("%s has erased content", name)
+			}
+		}
+	})
+}
+
+// TestFailedIngestIsNotRepeated: a failed sync of the directory fails the whole group.
+func TestFailedIngestIsNotRepeated(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var syncs atomic.Int64
+		s := openWatched(t, vfs.NewMem(), nil, func(op errorfs.Op) error {
+			if isSync(op) && path.Base(op.Path) == storeDBDir && syncs.Add(1) == 1 {
+				return syscall.ENOSPC
+			}
+			return nil
+		})
+		for _, err := range putGroup(t, s, largeBlobs(3)) {
+			if !errors.Is(err, syscall.ENOSPC) {
+				t.Errorf("an upload returns %v after its ingest failed", err)
+			}
+		}
+	})
+}
+
+// TestSyncOfATableConcernsOnlyItsUpload: while it hangs and then fails, Pebble rotates its WAL and commits small blobs.
+func TestSyncOfATableConcernsOnlyItsUpload(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		release := make(chan struct{})
+		s := openWatched(t, vfs.NewMem(), nil, func(op errorfs.Op) error {
+			if isSync(op) && isStaged(op.Path) {
+				<-release
+				return syscall.ENOSPC
+			}
+			return nil
+		})
+		var wg sync.WaitGroup
+		wg.Go(func() {
+			if err := putGroup(t, s, largeBlobs(1))[0]; !errors.Is(err, syscall.ENOSPC) {
+				t.Errorf("the upload returns %v", err)
+			}
+		})
+		time.Sleep(time.Second) // in the bubble's time
+
+		must(t, pebbledb.Unwrap(s.db).Flush())
+		put(t, s, content(1, 40), Mark{Generation: 1})
+		close(release)
+		wg.Wait()
+		put(t, s, content(2, 40), Mark{Generation: 1})
+	})
+}
+
+// TestPanicFailsTheWholeGroup: its uploads return and release their locks. Their rows stay pending, because the store
+// cannot know what the manifest says.
+func TestPanicFailsTheWholeGroup(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var hasPanicked atomic.Bool
+		s := openWatched(t, vfs.NewMem(), nil, func(op errorfs.Op) error {
+			if op.Kind == errorfs.OpLink && !hasPanicked.Swap(true) {
+				panic("injected")
+			}
+			return nil
+		})
+		blobs := largeBlobs(groupTablesMax + 2)
+		if slices.Contains(putGroup(t, s, blobs), nil) {
+			t.Fatal("a blob is acknowledged although its commit panicked")
+		}
+
+		pending := 0
+		for _, b := range blobs {
+			c, _, err := s.readCopyState(storage.SumCID(b))
+			must(t, err)
+			if c.pending {
+				pending++
+			}
+		}
+		if pending != groupTablesMax {
+			t.Errorf("%d rows are still pending, want %d", pending, groupTablesMax)
+		}
+		must(t, errors.Join(putGroup(t, s, blobs)...))
+		mustHoldAll(t, s, blobs)
+	})
+}
+
+// noWriteBackFS creates staged files whose cached pages cannot be written, although their syncs succeed.
+type noWriteBackFS struct{ vfs.FS }
+
+func (fs noWriteBackFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	f, err := fs.FS.Create(name, c)
+	if err != nil || !isStaged(name) {
+		return f, err
+	}
+	return noWriteBackFile{f}, nil
+}
+
+type noWriteBackFile struct{ vfs.File }
+
+func (noWriteBackFile) UseDescriptor(func(uintptr) error) error { return syscall.EIO }
+
+// TestFailedWriteBackFailsTheUpload: the kernel reports a write error once, so the later fsync would succeed.
+func TestFailedWriteBackFailsTheUpload(t *testing.T) {
+	t.Parallel()
+	s := openTest(t, testOptions(noWriteBackFS{vfs.NewMem()}))
+	b := content(1, 500)
+	if _, err := s.Put(t.Context(), storage.SumCID(b), bytes.NewReader(b), Mark{}); !errors.Is(err, syscall.EIO) {
+		t.Errorf("the upload returns %v after a write error", err)
+	}
+	if _, held, err := s.Stat(storage.SumCID(b)); held || err != nil {
+		t.Errorf("the blob is stored: %t, %v", held, err)
+	}
+	mustStageNothing(t, s)
 }

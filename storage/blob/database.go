@@ -76,7 +76,7 @@ func pebbleOptions(s *Store) *pebble.Options {
 		bloomBits  = 10
 	)
 	o := &pebble.Options{
-		FS: blobFS{pebbledb.ZeroAheadFS(pebbledb.OrderedFS(s.fs)), s.files, &s.unsynced}, FormatMajorVersion: storeFormat,
+		FS: blobFS{pebbledb.ZeroAheadFS(pebbledb.OrderedFS(s.fs)), s.files}, FormatMajorVersion: storeFormat,
 		MemTableSize: s.opts.MemTableBytes, MemTableStopWritesThreshold: 4,
 		L0CompactionThreshold: 32, L0StopWritesThreshold: 64, LBaseMaxBytes: 1 << 30, FlushSplitBytes: fileBytes,
 		CompactionConcurrencyRange: func() (int, int) { return 1, 2 },

@@ -3,6 +3,7 @@ package blob
 import (
 	"context"
 	"errors"
+	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -10,21 +11,21 @@ import (
 	"ringbin/storage/pebbledb"
 )
 
-// A large blob is in the database once the manifest names its table. Three things must be durable before that, in any
-// order: the pending index row, the table's content, and its link in the database's directory.
+// A large blob is in the database once the manifest names its table. The pending index row and the table's content
+// are durable before Pebble gets the table. Pebble then syncs the directory that links it, and the manifest.
 
 // ingestStagedTable ingests a staged table. The pending row keeps naming the previous place until the table is durable.
 func (s *Store) ingestStagedTable(ctx context.Context, t *stagedTable, m Mark, old copyState, held bool) error {
 	indexed, done := s.index.beginWrite()
 	defer done()
-	table := &tableCommit{table: t}
 	if indexed {
-		table.pending = &indexRow{Mark: old.mark(), place: old.place, pending: true}
+		t.pending = &indexRow{Mark: old.mark(), place: old.place, pending: true}
 	}
 
 	newMark := held || old.marked
-	err := s.ingest(ctx, table, newMark)
+	err := s.ingest(ctx, t, newMark)
 	switch {
+	case errors.Is(err, errCommitPanicked): // the manifest may name the table, so the row must stay pending
 	case err != nil && indexed:
 		return errors.Join(err, s.resolvePendingIndexRow(ctx, t.cid))
 	case err != nil:
@@ -51,53 +52,50 @@ func (s *Store) ingestStagedTable(ctx context.Context, t *stagedTable, m Mark, o
 // If `replace` is true, the same step removes (excises) the table of an earlier, corrupt copy. Otherwise every
 // compaction would still read that table. The removal is skipped while countBlobsAtStartup is counting the
 // blobs at startup, because the table would also vanish from countBlobsAtStartup's snapshot.
-func (s *Store) ingest(ctx context.Context, t *tableCommit, replace bool) error {
+func (s *Store) ingest(ctx context.Context, t *stagedTable, replace bool) error {
 	if replace && s.counts.counted.Load() {
 		return s.ingestAndExcise(ctx, t)
 	}
-	return s.commitGroups.commit(t, func(group []*tableCommit) { s.ingestGroup(context.WithoutCancel(ctx), group) })
+	return s.commitGroups.commit(t, func(group []*tableCommit) { s.ingestTogether(context.WithoutCancel(ctx), group) })
 }
 
-// ingestGroup ingests a group of tables. If that fails, it ingests each table alone, so that one bad table does not fail
-// the others.
-func (s *Store) ingestGroup(ctx context.Context, group []*tableCommit) {
-	err := s.ingestTogether(ctx, group)
-	if err == nil || len(group) == 1 {
-		group[0].err = err
-		return
-	}
-	for _, t := range group {
-		t.err = s.ingestTogether(ctx, []*tableCommit{t})
-	}
-}
-
-func (s *Store) ingestAndExcise(ctx context.Context, t *tableCommit) error {
-	if err := t.table.syncAndClose(); err != nil {
-		return err
-	}
-	if err := s.writePendingRows([]*tableCommit{t}); err != nil {
-		return err
+func (s *Store) ingestAndExcise(ctx context.Context, t *stagedTable) error {
+	alone := &tableCommit{item: t}
+	paths := s.syncTablesAndRows([]*tableCommit{alone})
+	if alone.err != nil {
+		return alone.err
 	}
 
 	defer s.lockTables(tablesExclusive)()
-	start, end := s.lay.keyRange(t.table.cid)
-	_, err := pebbledb.Unwrap(s.db).IngestAndExcise(ctx, []string{t.table.path}, nil, nil, pebble.KeyRange{Start: start, End: end})
+	start, end := s.lay.keyRange(t.cid)
+	_, err := pebbledb.Unwrap(s.db).IngestAndExcise(ctx, paths, nil, nil, pebble.KeyRange{Start: start, End: end})
 	return err
 }
 
-// ingestTogether ingests tables with three rounds of fsyncs: of their pending rows, of the tables and their directory, and
-// of the manifest. Calls must not overlap.
-func (s *Store) ingestTogether(ctx context.Context, group []*tableCommit) error {
-	if err := s.writePendingRows(group); err != nil {
-		return err
+// ingestTogether ingests the tables of a group that could be synced. A failed ingest is not repeated: that would retry
+// the sync of the directory, and leave second links to the tables, which erasing their blobs would not remove.
+func (s *Store) ingestTogether(ctx context.Context, group []*tableCommit) {
+	if paths := s.syncTablesAndRows(group); len(paths) > 0 {
+		setResult(group, s.db.Ingest(ctx, paths))
 	}
+}
 
-	tables, paths := make([]*stagedTable, len(group)), make([]string, len(group))
-	for i, t := range group {
-		tables[i], paths[i] = t.table, t.table.path
+// syncTablesAndRows makes tables and their pending rows durable, concurrently so that they share the disk's flushes. It
+// sets the errors of the tables for which that fails, and returns the paths of the others.
+func (s *Store) syncTablesAndRows(group []*tableCommit) (paths []string) {
+	var syncs sync.WaitGroup
+	defer syncs.Wait() // also if Pebble panics, because the uploads then close their tables
+	syncs.Go(func() { runStep(group, (*stagedTable).syncAndClose) })
+	err := s.writePendingRows(group)
+	syncs.Wait()
+	setResult(group, err)
+
+	for _, t := range group {
+		if t.err == nil {
+			paths = append(paths, t.item.path)
+		}
 	}
-	defer s.unsynced.syncWithDirectory(tables)()
-	return s.db.Ingest(ctx, paths)
+	return paths
 }
 
 // writePendingRows flags the index rows of tables as pending, and returns after the fsync. The goroutines that wait for
@@ -106,10 +104,10 @@ func (s *Store) writePendingRows(group []*tableCommit) error {
 	b := s.db.NewBatch()
 	defer func() { _ = b.Close() }()
 	for _, t := range group {
-		if t.pending == nil {
+		if t.item.pending == nil {
 			continue
 		}
-		if err := s.addIndexRow(b, t.table.cid, *t.pending); err != nil {
+		if err := s.addIndexRow(b, t.item.cid, *t.item.pending); err != nil {
 			return err
 		}
 	}

@@ -91,13 +91,22 @@ func (f *stagedFile) Write(p []byte) (int, error) {
 }
 
 // Sync implements vfs.File.
-func (f *stagedFile) Sync() error {
+func (f *stagedFile) Sync() error { return f.runWhileOpen(f.File.Sync) }
+
+// UseDescriptor implements directfile.DescriptorGuard.
+func (f *stagedFile) UseDescriptor(write func(fd uintptr) error) error {
+	return f.runWhileOpen(func() error { return write(f.Fd()) })
+}
+
+// runWhileOpen keeps the file open until op returns, also after a timeout. Otherwise op could use a descriptor that
+// belongs to another file by then, and consume that file's write error.
+func (f *stagedFile) runWhileOpen(op func() error) error {
 	return f.drive.runWriteOperation(func() error {
 		defer f.beginOperation()()
 		if f.closed {
 			return iofs.ErrClosed
 		}
-		return f.File.Sync()
+		return op()
 	})
 }
 
@@ -159,9 +168,6 @@ func (d *Drive) SyncName(cid storage.CID) error {
 	}
 	return d.classifyShardError(shardOf(cid), err)
 }
-
-// WriteStaged subjects a write that uses a staged file's descriptor to the drive's timeout.
-func (d *Drive) WriteStaged(write func() error) error { return d.runWriteOperation(write) }
 
 // TakeWritten reports whether a blob was added since the last call.
 func (d *Drive) TakeWritten() bool { return d.written.Swap(false) }

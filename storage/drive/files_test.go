@@ -1,14 +1,19 @@
 package drive
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
+	"syscall"
 	"testing"
+	"testing/synctest"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"ringbin/storage"
 	"ringbin/storage/durable"
+	"ringbin/storage/internal/directfile"
 )
 
 func TestRemoveConfirmsOwner(t *testing.T) {
@@ -101,4 +106,59 @@ func TestPrepareEmptiesStaging(t *testing.T) {
 			t.Errorf("%s: stays: %t", name, stays)
 		}
 	}
+}
+
+// createStaged returns a staged file on a new drive.
+func createStaged(t *testing.T) *stagedFile {
+	t.Helper()
+	mem, _ := newDrive(t)
+	d := load(t, mem)
+	must(t, mem.MkdirAll(mem.PathJoin(d.blobDir(), stagingDir), dirMode))
+	file, _, err := d.CreateStaged()
+	must(t, err)
+	return file.(*stagedFile)
+}
+
+func TestWriteBackOfAClosedFile(t *testing.T) {
+	t.Parallel()
+	f := createStaged(t)
+	must(t, f.Close())
+	if err := directfile.New(f, 0).WriteBack(); !errors.Is(err, fs.ErrClosed) {
+		t.Errorf("a closed descriptor is used: %v", err)
+	}
+}
+
+func TestFailedWriteBackFailsTheDrive(t *testing.T) {
+	t.Parallel()
+	f := createStaged(t)
+	err := f.UseDescriptor(func(uintptr) error { return syscall.EIO })
+	if !errors.Is(err, syscall.EIO) || f.drive.Err() == nil {
+		t.Errorf("the call returns %v, and the drive's error is %v", err, f.drive.Err())
+	}
+}
+
+func TestHangingWriteBackKeepsItsDescriptor(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		f := createStaged(t)
+		release := make(chan struct{})
+		err := f.UseDescriptor(func(uintptr) error {
+			<-release
+			return nil
+		})
+		if !errors.Is(err, errHanging) {
+			t.Errorf("the call returns %v", err)
+		}
+
+		_ = f.Close() // it returns the drive's error
+		synctest.Wait()
+		if f.drive.running.Load() != 2 { // the call, and the Close that waits for it
+			t.Error("the descriptor is closed while it is in use")
+		}
+		close(release)
+		synctest.Wait()
+		if !f.closed {
+			t.Error("the descriptor stays open")
+		}
+	})
 }

@@ -33,7 +33,7 @@ var Files = Stage{patience: 2, waitMax: filesWaitMax, oneAtATime: true}
 // Limits of waiting.
 const (
 	waitMax      = 50 * time.Millisecond
-	filesWaitMax = 5 * waitMax // their flush is up to five of the disk's
+	filesWaitMax = 5 * waitMax // their flush is several of the disk's
 
 	// Both are multiples of the last flush's time.
 	stalledAfter = 2  // a write that takes longer no longer counts as in progress

@@ -143,14 +143,26 @@ func (d *File) WriteRest() error {
 	return nil
 }
 
+// DescriptorGuard is a file that must know about system calls on its descriptor, for example to give them a timeout.
+type DescriptorGuard interface {
+	UseDescriptor(write func(fd uintptr) error) error
+}
+
 // WriteBack writes the file's cached pages to the disk, without a flush, so it makes nothing durable. The file system
 // allocates their blocks only then, and the syncs of several files share one commit of its journal only if that has
 // happened before. After an error the file must be discarded, because its sync may not report that error again.
 func (d *File) WriteBack() error {
-	if err := writeBack(d.f.Fd()); err != nil {
+	if err := d.useDescriptor(writeBack); err != nil {
 		return fmt.Errorf("write back: %w", err)
 	}
 	return nil
+}
+
+func (d *File) useDescriptor(write func(fd uintptr) error) error {
+	if guard, ok := d.f.(DescriptorGuard); ok {
+		return guard.UseDescriptor(write)
+	}
+	return write(d.f.Fd())
 }
 
 // SyncAndClose syncs the file and closes it. Direct I/O does not replace the fsync: the
