@@ -123,7 +123,9 @@ func TestEarlyCopyIsReplaced(t *testing.T) {
 		with, without := tt.nodes[1], tt.nodes[2]
 		tt.net.set(string(without.id), true)
 		old.logMax.Store(old.raft.raft.LastIndex())
-		<-tt.applyInBackground(old, []byte("replaced"))
+		if _, err := old.raft.Apply(t.Context(), []byte("replaced")); err == nil {
+			t.Error("the write has not failed")
+		}
 		time.Sleep(2 * slowSync)
 		if ahead := tt.countAhead(old); ahead != 1 {
 			t.Errorf("%d followers have the copy", ahead)
@@ -189,7 +191,9 @@ func TestNoEarlyCopy(t *testing.T) {
 					t.Errorf("%d followers have got a copy", ahead)
 				}
 				leader.logHeld.Store(false)
-				<-result
+				if err := <-result; (err != nil) != (name == "resigned") {
+					t.Errorf("the command returns %v", err)
+				}
 			})
 		})
 	}

@@ -506,6 +506,27 @@ func TestDeletingCoveredEntriesNeedsNoSpace(t *testing.T) {
 	}
 }
 
+// TestRecoveryOfADamagedJournalIsOneStep cuts the power before each write. The node must not start without the recovery's entries.
+func TestRecoveryOfADamagedJournalIsOneStep(t *testing.T) {
+	t.Parallel()
+	r := newJournalRig(t, 1)
+	mustSucceed(t, r.start(), r.log.StoreLogs(r.entries(1, 8)), r.log.StoreLogs(r.entries(2, 8)))
+	mustSucceed(t, durable.WriteFile(r.mem, testJournalPath, readImage(t, r.mem)[:blockBytes]))
+	if err := r.open(); storage.KindOf(err) != storage.KindCorrupt {
+		t.Fatalf("a journal that is cut off: %v", err)
+	}
+
+	check := func() error {
+		crashed := r.afterPowerCut(0)
+		if crashed.open() == nil && len(contentOf(t, crashed.log)) != 3 {
+			t.Error("the node starts with a shorter log")
+		}
+		return nil
+	}
+	r.beforeWrite = check
+	mustSucceed(t, r.log.storeForRecovery(r.entries(2, 8, 8)), check(), r.afterPowerCut(0).open())
+}
+
 // writtenFS forgets what a file had when it was opened, like a page cache whose pages are clean after a failed sync.
 type writtenFS struct {
 	vfs.FS
@@ -672,6 +693,9 @@ func TestToolsAndADamagedJournal(t *testing.T) {
 
 	offline, err := OpenOfflineLog(o.Dir, o.Logger)
 	mustSucceed(t, err)
+	if _, err := offline.Replay(newListFSM(), 8); err == nil || !strings.Contains(err.Error(), "has lost the entries 8 to 8") {
+		t.Errorf("a recovery whose metadata is ahead of the damage: %v", err)
+	}
 	damage := offline.JournalDamage()
 	index, err := offline.ForceSingleVoter("a", []byte("9"))
 	mustSucceed(t, err, offline.Close())

@@ -100,7 +100,7 @@ func (l *OfflineLog) Replay(fsm raft.BatchingFSM, fsmIndex uint64) (LogEnd, erro
 		return LogEnd{}, storage.E(op, storage.KindInternal, err)
 	}
 	if fsmIndex > end.Index {
-		return LogEnd{}, storage.E(op, storage.KindCorrupt, fmt.Errorf("the metadata is at index %d and the log ends at %d: the log is not this node's, or lost its end", fsmIndex, end.Index))
+		return LogEnd{}, l.shortLogError(end.Index, fsmIndex)
 	}
 	start, err := l.log.startingPoint(fsmIndex)
 	if err != nil {
@@ -134,6 +134,20 @@ func (l *OfflineLog) Replay(fsm raft.BatchingFSM, fsmIndex uint64) (LogEnd, erro
 		}
 	}
 	return end, nil
+}
+
+// shortLogError describes a log that ends before the entries that the FSM has applied.
+func (l *OfflineLog) shortLogError(last, applied uint64) error {
+	const op = "cluster.shortLogError"
+	damage := l.JournalDamage()
+	if damage == "" {
+		return storage.E(op, storage.KindCorrupt, fmt.Errorf("the metadata is at index %d and the log ends at %d: the log is not this node's, or lost its end", applied, last))
+	}
+	return &storage.Error{
+		Op: op, Kind: storage.KindCorrupt,
+		Text: fmt.Sprintf("%s has lost the entries %d to %d, which this node had applied, because %s: restore a backup, or recover another member",
+			l.log.journal.path, last+1, applied, damage),
+	}
 }
 
 // indexBounds returns the end of the log, and the index of the first entry that is not obsolete. That index is

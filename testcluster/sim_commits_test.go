@@ -14,6 +14,7 @@ import (
 func TestSimRequestsAwaitNoAnnouncement(t *testing.T) {
 	const nodes, size, announceDelay = 7, 1000, 20 * time.Millisecond
 	simulateQuota(t, nodes, 10<<20, func(t *testing.T, b quotaBucket) {
+		t.Helper()
 		for i := range 3 * nodes {
 			began := time.Now()
 			if err := b.put(i%nodes, content(uint64(i), size)); err != nil {

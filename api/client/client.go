@@ -256,14 +256,17 @@ func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 // errEarlierAttempt is added to a refusal that says nothing about the attempts before it.
 var errEarlierAttempt = errors.New("an earlier attempt may have been carried out")
 
-func (c *Client) retry(ctx context.Context, r Request) (_ *http.Response, failure error) {
-	wasUnclear := false
-	defer func() {
-		if r.Write && wasUnclear && hadNoEffect(failure) {
-			failure = fmt.Errorf("%w; %w", failure, errEarlierAttempt)
-		}
-	}()
+func (c *Client) retry(ctx context.Context, r Request) (*http.Response, error) {
+	var wasUnclear bool
+	resp, err := c.sendUntilAnswered(ctx, r, &wasUnclear)
+	if r.Write && wasUnclear && hadNoEffect(err) {
+		return nil, fmt.Errorf("%w; %w", err, errEarlierAttempt)
+	}
+	return resp, err
+}
 
+// sendUntilAnswered sets wasUnclear if any attempt that failed may have been carried out.
+func (c *Client) sendUntilAnswered(ctx context.Context, r Request, wasUnclear *bool) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	limit := newWaitLimit(c.Timeout, func() { cancel(ErrTimeout) })
 	defer limit.stop() // the timeout does not cover reading the response's body
@@ -281,7 +284,7 @@ func (c *Client) retry(ctx context.Context, r Request) (_ *http.Response, failur
 			c.replayed = c.replayed && try == 1 // after a retry, the replay may be of this call's own write
 			return resp, nil
 		}
-		wasUnclear = wasUnclear || Unclear(err)
+		*wasUnclear = *wasUnclear || Unclear(err)
 		// A node's response, such as a lost quorum, explains more than the refused connection of another node.
 		if last == nil || ctx.Err() == nil && (isResponse(err) || !isResponse(last)) {
 			last = err

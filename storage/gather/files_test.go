@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -58,7 +59,8 @@ func TestFilesShareFlushes(t *testing.T) {
 		"many clients": {load{32, 50, sending}, 0.3},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
 				flushes, waits := uploadFiles(t, c.load)
 				t.Logf("an upload takes %.2f flushes", flushes)
 				if flushes > c.flushes {

@@ -15,7 +15,7 @@ const (
 	// timer to measure. And since their overlaps may be chance, each timeout is paid for with writesPerTimeout writes
 	// that have none. After more than timeoutsOwedMax, no write waits until all are paid for.
 	fewWriters       = 8
-	waitMin          = time.Millisecond
+	shortestWait     = time.Millisecond
 	writesPerTimeout = 16
 	timeoutsOwedMax  = 4
 )
@@ -31,7 +31,7 @@ type forecast struct {
 }
 
 func (f *forecast) isWorthWaiting(limit time.Duration) bool {
-	return f.expected > fewWriters || limit >= waitMin && !f.resting
+	return f.expected > fewWriters || limit >= shortestWait && !f.resting
 }
 
 // recordTimeout stops expecting the missing writers until they show up again, so writers that have gone cost one wait.

@@ -139,12 +139,6 @@ func (l load) run(request func(client int)) time.Duration {
 	return time.Duration(total.Load() / int64(l.clients*l.requests))
 }
 
-func inBubble(t *testing.T, test func(*testing.T)) {
-	t.Helper()
-	t.Parallel()
-	synctest.Test(t, test)
-}
-
 // request is what a client sends.
 type request func(c *cluster, client int)
 
@@ -191,7 +185,8 @@ func TestConcurrentWritersShareFlushes(t *testing.T) {
 		"deletes on all nodes":      {load{8, 200, promptly}, deleteViaAll, 1.4},
 	} {
 		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
 				got := newCluster(t, 3, slowFlush).inFlushes(c.load, c.request)
 				t.Logf("a request takes %.2f flushes", got)
 				if got > c.flushes {
@@ -206,7 +201,8 @@ func TestSingleWriterNeverWaits(t *testing.T) {
 	t.Parallel()
 	for name, r := range map[string]request{"upload": uploadViaOne, "delete": deleteViaOne} {
 		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
 				c := newCluster(t, 3, slowFlush)
 				var background sync.WaitGroup
 				background.Go(func() {
@@ -226,7 +222,8 @@ func TestSingleWriterNeverWaits(t *testing.T) {
 }
 
 func TestStalledWriteDelaysNoWriter(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 1, slowFlush)
 		c.upload(0)
 		for _, s := range c.stages {
@@ -247,7 +244,8 @@ func TestWritersThatHaveGone(t *testing.T) {
 		waits int64
 	}{"just now": {0, 1}, "a while ago": {time.Second, 0}} {
 		t.Run(name, func(t *testing.T) {
-			inBubble(t, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) {
 				c := newCluster(t, 1, slowFlush)
 				var wg sync.WaitGroup
 				end := time.Now().Add(time.Second)
@@ -273,7 +271,8 @@ func TestWritersThatHaveGone(t *testing.T) {
 
 // TestUnrelatedWritersLoseLittle compares writers that overlap by chance with the same at gates without patience.
 func TestUnrelatedWritersLoseLittle(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
 		for _, l := range []load{{2, 300, upTo(10 * slowFlush)}, {4, 200, upTo(10 * slowFlush)}, {16, 100, upTo(40 * slowFlush)}} {
 			with, without := newCluster(t, 3, slowFlush), newCluster(t, 3, slowFlush)
 			for _, s := range without.stages {
@@ -308,7 +307,8 @@ func TestGateRestsAfterManyTimeouts(t *testing.T) {
 }
 
 func TestOnlyManyWritersWaitForAFastDisk(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
 		const fastFlush = 50 * time.Microsecond
 		for clients, wantWaits := range map[int]bool{4: false, 64: true} {
 			c := newCluster(t, 1, fastFlush)
@@ -331,7 +331,8 @@ func TestOnlyManyWritersWaitForAFastDisk(t *testing.T) {
 }
 
 func TestEachItemIsInOneGroup(t *testing.T) {
-	inBubble(t, func(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
 		const writers, each = 2 * expectedMax, 20
 		gate := New[int](Log)
 		var mu sync.Mutex // protects got

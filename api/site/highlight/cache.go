@@ -70,7 +70,7 @@ func (c *tokenCache) add(key textKey, text string, tokens []chroma.Token) {
 
 	spans := make([]span, len(tokens))
 	for i, token := range tokens {
-		spans[i] = span{kind: int32(token.Type), length: int32(len(token.Value))} //nolint:gosec // texts have at most colourMax bytes
+		spans[i] = span{kind: int32(token.Type), length: int32(len(token.Value))}
 	}
 
 	c.mu.Lock()

@@ -1,7 +1,6 @@
 package undo
 
 import (
-	"cmp"
 	"context"
 	"encoding/base64"
 	"fmt"
@@ -276,7 +275,10 @@ func (r restorer) restoreAll(ctx context.Context, all []meta.Restoration) ([]out
 
 		taken := slotsFor(planned)
 		if err := slots.Acquire(ctx, taken); err != nil {
-			return nil, cmp.Or(workers.Wait(), context.Cause(ctx))
+			if failure := workers.Wait(); failure != nil {
+				return nil, failure
+			}
+			return nil, context.Cause(ctx)
 		}
 		workers.Go(func() (err error) {
 			defer slots.Release(taken)
