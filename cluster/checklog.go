@@ -151,8 +151,8 @@ func (c *logCheck) checkEntries(db raftDisk) error {
 	if err != nil {
 		return err
 	}
-	if disk.damage != nil {
-		return disk.damage
+	if damage, found := errors.AsType[*storage.Error](disk.damage); found {
+		c.reportProblem("%s: %v", damage.Text, damage.Err)
 	}
 
 	stable := checkedStable{disk}

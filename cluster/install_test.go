@@ -268,7 +268,7 @@ func (tt *tailTest) start(node *tailNode) {
 	if err != nil {
 		tt.t.Fatal(err)
 	}
-	node.raft.StartJournal()
+	node.raft.startJournalIfSpace()
 }
 
 func (tt *tailTest) stop(node *tailNode) {

@@ -64,6 +64,8 @@ type journaledLog struct {
 	state           journalState
 	end             int // the block at which the next record begins; state.blocks if a checkpoint must come first
 	payload, record []byte
+	hasKey          bool // the database has keyJournal
+	isBeingCreated  bool
 	retryAt         time.Time
 	damage          error // KindCorrupt; nil: the journal is intact
 
@@ -97,7 +99,7 @@ func readJournal(fs vfs.FS, dir string, db raftDisk, guard *writeGuard) (*journa
 	}
 	records, damage := image.readRecords(j.state.salt)
 	if size := j.state.blocks * blockBytes; len(image) != size {
-		damage = fmt.Errorf("it has %d of its %d bytes", len(image), size)
+		damage = fmt.Errorf("%d of its %d bytes are missing", size-len(image), size)
 	}
 	if damage != nil {
 		j.damage = j.damageError(damage)
@@ -147,6 +149,7 @@ func (j *journaledLog) readState() error {
 		return j.damageError(fmt.Errorf("its record in the database has %d bytes", len(b)))
 	}
 
+	j.hasKey = true
 	j.state = journalState{salt: binary.BigEndian.Uint64(b), blocks: int(binary.BigEndian.Uint32(b[8:]))}
 	return nil
 }
@@ -189,27 +192,41 @@ func (j *journaledLog) lock() (unlock func()) {
 	return func() { <-j.writeLock }
 }
 
-// start creates the journal, unless it is in use.
+// start creates the journal, unless it is in use. Appends go on meanwhile.
 func (j *journaledLog) start(bytes int) error {
-	defer j.lock()()
-	if j.file != nil || time.Now().Before(j.retryAt) {
-		return nil
-	}
-	if err := j.storeState(journalState{}); err != nil {
+	if mayCreate, err := j.beginCreation(); !mayCreate {
 		return err
 	}
+	state := journalState{salt: firstSalt(), blocks: max(1, bytes/blockBytes)}
+	file, err := createJournalFile(j.fs, j.path, state)
 
-	blocks := max(1, bytes/blockBytes)
-	file, err := createJournalFile(j.fs, j.path, blocks)
+	defer j.lock()()
+	j.isBeingCreated = false
 	if err != nil {
 		j.retryAt = time.Now().Add(journalRetryPause)
 		return errors.Join(err, j.removeFile())
 	}
 	j.file = file
-	j.state = journalState{blocks: blocks}
-	j.end = blocks // the first checkpoint stores a salt
+	j.state = state
+	j.end = state.blocks // the first checkpoint stores a salt
 	j.inUse.Store(true)
 	return nil
+}
+
+func (j *journaledLog) beginCreation() (mayCreate bool, _ error) {
+	defer j.lock()()
+	if j.file != nil || j.isBeingCreated || time.Now().Before(j.retryAt) {
+		return false, nil
+	}
+
+	if !j.hasKey {
+		if err := j.storeState(journalState{}); err != nil {
+			return false, err
+		}
+		j.hasKey = true
+	}
+	j.isBeingCreated = true
+	return true, nil
 }
 
 // stop moves the journal's entries to the database, and removes its file. After an error, the log is intact and usable.
@@ -219,6 +236,9 @@ func (j *journaledLog) stop() error {
 }
 
 func (j *journaledLog) stopLocked() error {
+	if j.isBeingCreated {
+		return nil // the file has no entries yet
+	}
 	if j.file == nil {
 		return j.removeFile() // a crash may have left one
 	}
@@ -288,7 +308,7 @@ func (j *journaledLog) checkpoint(next journalState) error {
 
 // empty makes all records obsolete, including one whose append has failed. The caller holds writeLock.
 func (j *journaledLog) empty() error {
-	return j.checkpoint(journalState{salt: randomNonZero(), blocks: j.state.blocks})
+	return j.checkpoint(journalState{salt: j.state.salt + 1, blocks: j.state.blocks})
 }
 
 // StoreLog implements raft.LogStore.
@@ -423,15 +443,32 @@ func (j *journaledLog) Close() error {
 	return errors.Join(err, j.raftDisk.Close())
 }
 
-// StartJournal makes appends to the log take one flush. The caller must have made sure that every version which
+// StartJournal makes appends to the log take one flush soon. The caller must have made sure that every version which
 // can open the data directory knows the journal. It repeats the call from time to time, because the journal
 // waits for free space, and [Raft.Purge] stops it.
 func (r *Raft) StartJournal() {
-	if r.log.journal.inUse.Load() || !r.holdLog() {
+	if r.log.journal.inUse.Load() {
 		return
 	}
-	defer r.releaseLog()
+	select {
+	case r.journalWanted <- struct{}{}:
+	default:
+	}
+}
 
+// runJournalStarter creates the journal in the background, until r closes.
+func (r *Raft) runJournalStarter() {
+	for {
+		select {
+		case <-r.ctx.Done():
+			return
+		case <-r.journalWanted:
+			r.startJournalIfSpace()
+		}
+	}
+}
+
+func (r *Raft) startJournalIfSpace() {
 	bytes := cmp.Or(r.opts.Tuning.JournalBytes, journalBytes)
 	if space, err := r.opts.Retention.Space(); err == nil && space.Spare < int64(journalStartFactor*bytes) {
 		return

@@ -404,7 +404,7 @@ func TestJournalDamageIsNoticed(t *testing.T) {
 	check := func(what string, change func(image []byte, db *mapDatabase) []byte) (refused bool) {
 		t.Helper()
 		damaged := r.afterPowerCut(0)
-		mustSucceed(t, damaged.mem.Remove(testJournalPath))
+		mustSucceed(t, damaged.open(), damaged.log.file.Close(), damaged.mem.Remove(testJournalPath))
 		if image := change(slices.Clone(intact), damaged.db); image != nil {
 			mustSucceed(t, durable.WriteFile(damaged.mem, testJournalPath, image))
 		}
@@ -437,6 +437,15 @@ func TestJournalDamageIsNoticed(t *testing.T) {
 
 	check("no file", func([]byte, *mapDatabase) []byte { return nil })
 	check("a lost write", func(b []byte, _ *mapDatabase) []byte { copy(b, unused[:blockBytes]); return b })
+	check("the file of an earlier start", func([]byte, *mapDatabase) []byte {
+		earlier := newJournalRig(t, 2)
+		mustSucceed(t, earlier.start())
+		return readImage(t, earlier.mem)
+	})
+	check("an earlier database", func(b []byte, db *mapDatabase) []byte {
+		mustSucceed(t, (&journaledLog{stable: checkedStable{db}, guard: new(writeGuard)}).storeState(journalState{r.log.state.salt - 1, testJournalBlocks}))
+		return b
+	})
 	check("no salt", func(b []byte, db *mapDatabase) []byte { db.state = nil; return b })
 	check("an empty salt", func(b []byte, db *mapDatabase) []byte { db.state = []byte{}; return b })
 	check("a bit of the salt", func(b []byte, db *mapDatabase) []byte {
@@ -592,11 +601,30 @@ func TestJournalWaitsForSpace(t *testing.T) {
 		}
 
 		tt.volume.Store(nil)
-		node.raft.StartJournal()
+		node.raft.startJournalIfSpace()
 		if !node.raft.log.journal.inUse.Load() {
 			t.Error("there is space, but no journal")
 		}
 	})
+}
+
+// TestJournalIsCreatedBesideAppends appends and purges while the file is being written.
+func TestJournalIsCreatedBesideAppends(t *testing.T) {
+	t.Parallel()
+	r := newJournalRig(t, 1)
+	r.beforeWrite = func() error {
+		if readImage(t, r.mem) != nil {
+			r.beforeWrite = nil
+			mustSucceed(t, r.log.StoreLogs(r.entries(1, 8)), r.log.stop())
+		}
+		return nil
+	}
+	mustSucceed(t, r.start(), r.log.StoreLogs(r.entries(2, 8)))
+
+	r = r.afterPowerCut(0)
+	if err := r.open(); err != nil || len(contentOf(t, r.log)) != 2 {
+		t.Errorf("an entry is lost: %v", err)
+	}
 }
 
 // TestJournalWithoutSpace fails to create the file. The log then works without it, and waits before it tries again.
@@ -693,9 +721,6 @@ func TestToolsAndADamagedJournal(t *testing.T) {
 
 	offline, err := OpenOfflineLog(o.Dir, o.Logger)
 	mustSucceed(t, err)
-	if _, err := offline.Replay(newListFSM(), 8); err == nil || !strings.Contains(err.Error(), "has lost the entries 8 to 8") {
-		t.Errorf("a recovery whose metadata is ahead of the damage: %v", err)
-	}
 	damage := offline.JournalDamage()
 	index, err := offline.ForceSingleVoter("a", []byte("9"))
 	mustSucceed(t, err, offline.Close())
@@ -715,7 +740,7 @@ func TestPurgeAndCloseRemoveTheJournal(t *testing.T) {
 		b, _ := os.ReadFile(filepath.Join(node.dir, name)) // a missing file has none
 		return bytes.Contains(b, []byte("retired secret"))
 	}
-	node.raft.StartJournal()
+	node.raft.startJournalIfSpace()
 	through := rt.apply("retired secret")
 	rt.apply("later")
 	if !hasSecret(journalFile) {
@@ -727,7 +752,7 @@ func TestPurgeAndCloseRemoveTheJournal(t *testing.T) {
 		t.Error("the log's files still have the purged command")
 	}
 
-	node.raft.StartJournal()
+	node.raft.startJournalIfSpace()
 	rt.apply("retired secret")
 	rt.stop(node)
 	if hasSecret(journalFile) || !hasSecret(raftFile) {

@@ -31,7 +31,7 @@ const (
 	blockBytes      = blockSectors * sectorBytes
 )
 
-// recordHead is at the start of each sector of a record. Unused sectors have the zero value.
+// recordHead is at the start of each sector of a record. Unused sectors have only the salt with which the file was created.
 type recordHead struct {
 	salt   uint64 // of the journal when the record was written; records with another salt are obsolete
 	id     uint64 // distinguishes the record from an interrupted one in the same place
@@ -47,9 +47,11 @@ func blocksFor(payloadBytes int) int {
 	return max(1, (payloadBytes+perBlock-1)/perBlock)
 }
 
-// randomNonZero returns a salt or a record id.
-func randomNonZero() uint64 {
-	return rand.Uint64() | 1 //nolint:gosec // they only need to differ: no entry's data can begin a sector
+// saltsPerFile is more than one file ever uses. Its salts count up from a random number, so they also identify it.
+const saltsPerFile = 1 << 40
+
+func firstSalt() uint64 {
+	return 1 + rand.Uint64N(1<<63) //nolint:gosec // it needs no secrecy: no entry's data can begin a sector
 }
 
 func encodePayload(b []byte, logs []*raft.Log) []byte {
@@ -101,7 +103,8 @@ func sectorChecksum(number int, sector []byte) uint32 {
 
 // appendRecord appends the blocks of a record that begins at the given block.
 func appendRecord(b []byte, salt uint64, block int, payload []byte) []byte {
-	h := recordHead{salt: salt, id: randomNonZero(), block: uint32(block), length: uint32(len(payload))}
+	id := rand.Uint64() //nolint:gosec // it only needs to differ from the last one
+	h := recordHead{salt: salt, id: id, block: uint32(block), length: uint32(len(payload))}
 	for i := range h.blocks() * blockSectors {
 		b, payload = appendSector(b, block*blockSectors+i, h, payload)
 	}
@@ -109,13 +112,13 @@ func appendRecord(b []byte, salt uint64, block int, payload []byte) []byte {
 }
 
 // createJournalFile durably creates a file of unused sectors.
-func createJournalFile(fs vfs.FS, path string, blocks int) (vfs.File, error) {
+func createJournalFile(fs vfs.FS, path string, s journalState) (vfs.File, error) {
 	f, err := fs.Create(path, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return nil, err
 	}
 
-	if err := writeUnusedBlocks(f, blocks); err != nil {
+	if err := writeUnusedBlocks(f, s); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	if err := durable.SyncDir(fs, fs.PathDir(path)); err != nil {
@@ -125,12 +128,12 @@ func createJournalFile(fs vfs.FS, path string, blocks int) (vfs.File, error) {
 }
 
 // writeUnusedBlocks writes one block at a time. Linux caches a larger write in large pages, and each append would dirty a whole one.
-func writeUnusedBlocks(f vfs.File, blocks int) error {
+func writeUnusedBlocks(f vfs.File, s journalState) error {
 	var b []byte
-	for block := range blocks {
+	for block := range s.blocks {
 		b = b[:0]
 		for i := range blockSectors {
-			b, _ = appendSector(b, block*blockSectors+i, recordHead{}, nil)
+			b, _ = appendSector(b, block*blockSectors+i, recordHead{salt: s.salt}, nil)
 		}
 		if _, err := f.Write(b); err != nil {
 			return err
@@ -163,6 +166,10 @@ type journalRecords struct {
 // readRecords reads the records with the given salt. Unless it can prove that no append that finished is missing, it
 // returns an error, along with the records before the damage.
 func (m journalImage) readRecords(salt uint64) (r journalRecords, _ error) {
+	if m.hasForeignSector(salt) {
+		return r, errors.New("it was copied from another time or another node than the database beside it")
+	}
+
 	for r.end < len(m)/blockBytes {
 		payload, finished, err := m.readRecord(salt, r.end)
 		if err != nil {
@@ -223,6 +230,16 @@ func (m journalImage) firstIntactHead(block int) (recordHead, bool) {
 		}
 	}
 	return recordHead{}, false
+}
+
+// hasForeignSector reports whether a sector has a later salt, or that of another file.
+func (m journalImage) hasForeignSector(salt uint64) bool {
+	for i := range len(m) / sectorBytes {
+		if h, _, intact := m.sector(i); intact && salt-h.salt >= saltsPerFile {
+			return true
+		}
+	}
+	return false
 }
 
 // hasRecordAfter reports whether a record begins after a block. An append begins only after the one before it has finished.

@@ -26,7 +26,11 @@ var (
 )
 
 // OfflineLog is the Raft log of a stopped node.
-type OfflineLog struct{ log *Log }
+type OfflineLog struct {
+	log *Log
+	// appliedBeyond is the end of a log whose damaged journal has lost entries that the FSM has applied; 0: it has not.
+	appliedBeyond uint64
+}
 
 // LogEnd describes the end of a Raft log.
 type LogEnd struct {
@@ -72,7 +76,7 @@ func openOffline(fs vfs.FS, dir string, logger *slog.Logger) (*OfflineLog, error
 	if err != nil {
 		return nil, storage.E(op, storage.KindOf(err), err)
 	}
-	return &OfflineLog{log}, nil
+	return &OfflineLog{log: log}, nil
 }
 
 // Close closes the log.
@@ -89,7 +93,7 @@ func (l *OfflineLog) ReadEntry(index uint64, e *raft.Log) error {
 // Replay applies the rest of the log to an FSM that has already applied the entries up to fsmIndex.
 // It returns the end of the log. It applies every entry as if it were committed. Whether the last
 // entries really were committed is unknown, because the other members are lost. The error is
-// KindCorrupt if the log or a snapshot is damaged, or does not match the FSM.
+// KindCorrupt if the log or a snapshot is damaged, or does not match the FSM. Only after damage to the journal may the FSM be ahead.
 func (l *OfflineLog) Replay(fsm raft.BatchingFSM, fsmIndex uint64) (LogEnd, error) {
 	const op = "cluster.OfflineLog.Replay"
 	if err := l.log.restoreIfBehind(fsm, fsmIndex); err != nil {
@@ -99,8 +103,8 @@ func (l *OfflineLog) Replay(fsm raft.BatchingFSM, fsmIndex uint64) (LogEnd, erro
 	if err != nil {
 		return LogEnd{}, storage.E(op, storage.KindInternal, err)
 	}
-	if fsmIndex > end.Index {
-		return LogEnd{}, l.shortLogError(end.Index, fsmIndex)
+	if fsmIndex > end.Index && l.log.journal.damage == nil {
+		return LogEnd{}, storage.E(op, storage.KindCorrupt, fmt.Errorf("the metadata is at index %d and the log ends at %d: the log is not this node's, or lost its end", fsmIndex, end.Index))
 	}
 	start, err := l.log.startingPoint(fsmIndex)
 	if err != nil {
@@ -111,11 +115,25 @@ func (l *OfflineLog) Replay(fsm raft.BatchingFSM, fsmIndex uint64) (LogEnd, erro
 	} else if snapshot, _ := l.log.newestSnapshot(); first != 0 { // startingPoint has read it
 		first = min(first, snapshot.index+1)
 	}
+	if err := l.applyFrom(first, fsm, &end); err != nil {
+		return LogEnd{}, storage.E(op, storage.KindCorrupt, err)
+	}
+
+	if fsmIndex > end.Index {
+		l.appliedBeyond = fsmIndex
+		end.Index = fsmIndex
+		end.Appended = time.Time{}
+	}
+	return end, nil
+}
+
+// applyFrom applies the entries from `first` to the end of the log, and records the last members and time in `end`.
+func (l *OfflineLog) applyFrom(first uint64, fsm raft.BatchingFSM, end *LogEnd) error {
 	batch := make([]*raft.Log, 0, replayBatch)
 	for i := first; i != 0 && i <= end.Index; i++ {
 		var e raft.Log
 		if err := l.log.entries.GetLog(i, &e); err != nil {
-			return LogEnd{}, storage.E(op, storage.KindCorrupt, fmt.Errorf("entry %d: %w", i, err))
+			return fmt.Errorf("entry %d: %w", i, err)
 		}
 		if e.Type == raft.LogConfiguration {
 			end.Members = toServers(raft.DecodeConfiguration(e.Data))
@@ -127,27 +145,13 @@ func (l *OfflineLog) Replay(fsm raft.BatchingFSM, fsmIndex uint64) (LogEnd, erro
 		if len(batch) == replayBatch || i == end.Index {
 			for _, a := range fsm.ApplyBatch(batch) {
 				if err, ok := a.(error); ok && err != nil {
-					return LogEnd{}, storage.E(op, storage.KindCorrupt, err)
+					return err
 				}
 			}
 			batch = batch[:0]
 		}
 	}
-	return end, nil
-}
-
-// shortLogError describes a log that ends before the entries that the FSM has applied.
-func (l *OfflineLog) shortLogError(last, applied uint64) error {
-	const op = "cluster.shortLogError"
-	damage := l.JournalDamage()
-	if damage == "" {
-		return storage.E(op, storage.KindCorrupt, fmt.Errorf("the metadata is at index %d and the log ends at %d: the log is not this node's, or lost its end", applied, last))
-	}
-	return &storage.Error{
-		Op: op, Kind: storage.KindCorrupt,
-		Text: fmt.Sprintf("%s has lost the entries %d to %d, which this node had applied, because %s: restore a backup, or recover another member",
-			l.log.journal.path, last+1, applied, damage),
-	}
+	return nil
 }
 
 // indexBounds returns the end of the log, and the index of the first entry that is not obsolete. That index is
@@ -192,6 +196,13 @@ func (l *OfflineLog) ForceSingleVoter(id storage.NodeID, command []byte) (index 
 		return 0, storage.E(op, storage.KindInternal, fmt.Errorf("read term: %w", err))
 	}
 	term = max(term, end.Term)
+	if l.appliedBeyond > end.Index { // the FSM is durable, and takes the place of the lost entries
+		end.Index = l.appliedBeyond
+		if err := l.log.writeSnapshot([]storage.NodeID{id}, end.Index, term, Placeholder{}); err != nil {
+			return 0, storage.E(op, storage.KindInternal, err)
+		}
+	}
+
 	entries := []*raft.Log{
 		{Index: end.Index + 1, Term: term, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(configurationOf(id)), AppendedAt: time.Now()},
 		{Index: end.Index + 2, Term: term, Type: raft.LogCommand, Data: command, AppendedAt: time.Now()},
@@ -250,6 +261,10 @@ func (l *Log) writeInitialSnapshot(voters []storage.NodeID, index, term uint64, 
 	if err := l.stable.SetUint64(keyCurrentTerm, term); err != nil {
 		return fmt.Errorf("write term: %w", err)
 	}
+	return l.writeSnapshot(voters, index, term, state)
+}
+
+func (l *Log) writeSnapshot(voters []storage.NodeID, index, term uint64, state raft.FSMSnapshot) error {
 	sink, err := l.snapshots.Create(raft.SnapshotVersionMax, index, term, configurationOf(voters...), index, noTransport{})
 	if err != nil {
 		return fmt.Errorf("make snapshot: %w", err)

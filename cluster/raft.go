@@ -99,6 +99,7 @@ type Raft struct {
 	knownCommand  atomic.Uint64 // the index of a committed command that ReadIndex has found; 0: none
 	installations installations
 	announcements *announcements
+	journalWanted chan struct{} // see [Raft.StartJournal]
 	lags          *appendDelays
 	electing      atomic.Bool
 	transfers     atomic.Int32 // calls of TransferLeadership in progress
@@ -128,7 +129,7 @@ func OpenRaft(o Options) (*Raft, error) {
 	o.Retention = cmp.Or[Retention](o.Retention, withoutArchive{})
 	r := &Raft{
 		opts: o, log: o.Log, announcements: newAnnouncements(), lags: newAppendDelays(), opened: make(chan struct{}),
-		transferWatch: transferWatch{stuck: o.OnStuck},
+		transferWatch: transferWatch{stuck: o.OnStuck}, journalWanted: make(chan struct{}, 1),
 	}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
 	if err := r.log.restoreIfBehind(o.FSM, o.FSMIndex); err != nil {
@@ -158,6 +159,7 @@ func OpenRaft(o Options) (*Raft, error) {
 	r.wg.Go(r.watchOwnLinks)
 	r.wg.Go(r.electAtStart)
 	r.wg.Go(r.compactor.run)
+	r.wg.Go(r.runJournalStarter)
 	return r, nil
 }
 

@@ -1,0 +1,70 @@
+//go:build !quick
+
+package testcluster_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"ringbin/node/datadir"
+	"ringbin/node/offline"
+	"ringbin/storage"
+	"ringbin/testcluster/processes"
+	"ringbin/testcluster/testenv"
+)
+
+// TestSingleNodeLosesItsJournal follows the advice of a killed node whose journal was deleted. Its metadata has applied
+// most of the lost entries.
+func TestSingleNodeLosesItsJournal(t *testing.T) {
+	testenv.Long(t)
+	runBesideOthers(t)
+	p := processes.Start(t, processes.Build(t), 1, processes.Options{})
+	journal := filepath.Join(p.Dir(0), datadir.Raft, "raft.journal")
+	p.WaitFor("the journal", func() bool {
+		_, err := os.Stat(journal)
+		return err == nil
+	})
+
+	key := p.Account(100_000)
+	var cids []storage.CID
+	for i := range uint64(20) {
+		u, err := p.PutUntil(t.Context(), 0, key, content(i, 500), 30)
+		if err != nil {
+			t.Fatal(err)
+		}
+		cids = append(cids, u.CID)
+	}
+	for grace := range 300 { // these push the uploads out of the metadata's buffer
+		setGrace(t, p, 100_000+grace)
+	}
+	p.Kill(0)
+	if err := os.Remove(journal); err != nil {
+		t.Fatal(err)
+	}
+
+	p.Start(0)
+	if exited, _ := p.EndedWithin(0, time.Minute); !exited || !strings.Contains(p.LogText(0), "ringbin cluster recover") {
+		t.Fatalf("the node does not refuse to start: %s", tail(p.LogText(0)))
+	}
+	report, err := offline.Recover(t.Context(), offline.RecoverOptions{DataDir: p.Dir(0), Do: true})
+	if err != nil || report.JournalDamage == "" {
+		t.Fatalf("the recovery reports %+v, %v", report, err)
+	}
+
+	for range 2 { // the second start follows a crash soon after the first
+		p.Start(0)
+		p.WaitReady()
+		for _, cid := range cids {
+			if _, err := p.Client(0, "").Get(cid); err != nil {
+				t.Error(err)
+			}
+		}
+		p.Kill(0)
+	}
+	if checked, err := offline.Fsck(t.Context(), offline.FsckOptions{DataDir: p.Dir(0)}); err != nil || len(checked.Problems) > 0 {
+		t.Errorf("fsck: %q, %v", checked.Problems, err)
+	}
+}
