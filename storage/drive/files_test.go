@@ -116,7 +116,11 @@ func createStaged(t *testing.T) *stagedFile {
 	must(t, mem.MkdirAll(mem.PathJoin(d.blobDir(), stagingDir), dirMode))
 	file, _, err := d.CreateStaged()
 	must(t, err)
-	return file.(*stagedFile)
+	staged, ok := file.(*stagedFile)
+	if !ok {
+		t.Fatalf("a staged file has the type %T", file)
+	}
+	return staged
 }
 
 func TestWriteBackOfAClosedFile(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 // Stage says which of a write's flushes a gate stands before. Only the last stage waits for writers that must first
 // come round again, and it is the more patient one. Otherwise two groups would wait for each other at different gates.
 type Stage struct {
-	patience       time.Duration // longest wait, as a multiple of the last flush's time
+	patience       int           // longest wait, as a multiple of the last flush's time
 	waitMax        time.Duration // longest wait, whatever that time was
 	countsFlushing bool          // a write that is being flushed counts as having joined
 	oneAtATime     bool          // a group stays open until the previous one is flushed, and its wait begins only then
@@ -149,7 +149,7 @@ func (r *rule) isComplete() bool {
 
 // beginWait returns how long the forming group may wait for its missing writes; 0 means not at all.
 func (r *rule) beginWait() time.Duration {
-	limit := min(r.stage.patience*r.took, r.stage.waitMax)
+	limit := min(time.Duration(r.stage.patience)*r.took, r.stage.waitMax)
 	if limit == 0 || r.isComplete() || !r.forecast.isWorthWaiting(limit) {
 		return 0
 	}
