@@ -90,7 +90,7 @@ func (r *Raft) LearnCommit(index, term uint64) {
 	}
 }
 
-// knownCommit says that the log was committed up to index, in this term or an earlier one. Every leader from this term
+// knownCommit records that the log was committed up to index, in this term or an earlier one. Every leader from this term
 // on has those entries, so each of its appends could have carried the index. An earlier leader may have other entries.
 type knownCommit struct{ index, term uint64 }
 

@@ -29,10 +29,10 @@ import (
 
 const (
 	journalBytes = 4 << 20 // unless Tuning.JournalBytes is set
-	// The journal starts if so many times its size is free above the node's minimum, and stops if less than the second
-	// figure is free at all. bbolt fills its pages by half.
+	// journalStartFactor times its size must be free above the node's minimum for the journal to start.
 	journalStartFactor = 4
-	journalStopFactor  = 2
+	// journalStopFactor times its size is the most that a checkpoint needs, because bbolt fills its pages by half.
+	journalStopFactor = 2
 	// journalRetryPause follows a failure to create the file, which could otherwise keep filling a nearly full disk.
 	journalRetryPause = time.Minute
 
@@ -192,7 +192,7 @@ func (j *journaledLog) lock() (unlock func()) {
 	return func() { <-j.writeLock }
 }
 
-// start creates the journal, unless it is in use. Appends go on meanwhile.
+// start creates the journal, unless it is in use. Appends continue while it writes the file.
 func (j *journaledLog) start(bytes int) error {
 	if mayCreate, err := j.beginCreation(); !mayCreate {
 		return err
@@ -348,7 +348,7 @@ func (j *journaledLog) StoreLogs(logs []*raft.Log) error {
 	return nil
 }
 
-// isDiskNearlyFull reports whether a checkpoint could lack space. The journal would otherwise go on accepting entries
+// isDiskNearlyFull reports whether a checkpoint could lack space. The journal would otherwise keep accepting entries
 // that neither the database nor the FSM can store.
 func (j *journaledLog) isDiskNearlyFull() bool {
 	use, err := j.fs.GetDiskUsage(j.path)

@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// Stage says which of a write's flushes a gate stands before. Only the last stage waits for writers that must first
+// Stage identifies the flush of a write that a gate precedes. Only the last stage waits for writers that must first
 // come round again, and it is the more patient one. Otherwise two groups would wait for each other at different gates.
 type Stage struct {
 	patience       int           // longest wait, as a multiple of the last flush's time

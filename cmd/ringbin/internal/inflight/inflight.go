@@ -67,8 +67,8 @@ func (w *Window) weigh(size int64) int64 {
 }
 
 // Measure calls `transfer`, which must send or receive `size` bytes, and adapts the window to the time that this takes.
-// Only a success makes it grow, because a failure may have transferred nothing. It grows to at most twice of what was under
-// way, because quick small files do not show that the link has room for large ones.
+// Only a success makes it grow, because a failure may have transferred nothing. It grows to at most twice the bytes in
+// flight, because quick small files do not show that the link has the bandwidth for large ones.
 func (w *Window) Measure(size int64, transfer func() error) error {
 	w.mu.Lock()
 	w.underWay += size
