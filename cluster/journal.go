@@ -22,7 +22,8 @@ import (
 // it is full, a checkpoint moves them to the database, and a new salt makes its records obsolete. Terms and votes go
 // straight to the database.
 //
-//   - The database stores the salt. If it has one, the file must be intact; if it records none, the file means nothing.
+//   - The database stores the salt. While it records that the journal is in use, the file must be intact. Otherwise the
+//     file may have only records that the database has taken over.
 //   - The salt changes only after the database has the journal's entries.
 //   - Entries that Raft replaces change in the database only after the salt has, so no replay revives one.
 //   - A node that stops cleanly leaves no journal.
@@ -39,11 +40,16 @@ const (
 	keyJournal = "Journal"
 )
 
-// journalState is the value of keyJournal in the database's stable store. The zero value means that the journal is not in use.
+// journalState is the value of keyJournal in the database's stable store.
 type journalState struct {
-	salt   uint64
-	blocks int
+	salt   uint64 // the last one, if the journal is not in use
+	blocks int    // 0: the journal is not in use
 }
+
+func (s journalState) isInUse() bool { return s.blocks > 0 }
+
+// stopped returns the state that follows s when the journal stops.
+func (s journalState) stopped() journalState { return journalState{salt: s.salt} }
 
 // journaledLog is a log's database together with its journal.
 type journaledLog struct {
@@ -64,7 +70,6 @@ type journaledLog struct {
 	state           journalState
 	end             int // the block at which the next record begins; state.blocks if a checkpoint must come first
 	payload, record []byte
-	hasKey          bool // the database has keyJournal
 	isBeingCreated  bool
 	retryAt         time.Time
 	damage          error // KindCorrupt; nil: the journal is intact
@@ -89,16 +94,22 @@ func readJournal(fs vfs.FS, dir string, db raftDisk, guard *writeGuard) (*journa
 	if err := j.readState(); err != nil {
 		return nil, err
 	}
-	if j.state.salt == 0 {
-		return j, nil
-	}
 
 	image, err := j.readImage()
 	if err != nil {
 		return nil, err
 	}
+	if !j.state.isInUse() {
+		if image.hasForeignRecord(j.state.salt) {
+			j.damage = j.damageError(errForeignJournal)
+		}
+		return j, nil
+	}
+
+	size := j.state.blocks * blockBytes
+	image = image[:min(size, len(image))]
 	records, damage := image.readRecords(j.state.salt)
-	if size := j.state.blocks * blockBytes; len(image) != size {
+	if len(image) < size {
 		damage = fmt.Errorf("%d of its %d bytes are missing", size-len(image), size)
 	}
 	if damage != nil {
@@ -114,7 +125,7 @@ func readJournal(fs vfs.FS, dir string, db raftDisk, guard *writeGuard) (*journa
 // [journaledLog.storeForRecovery] may write.
 func openJournal(fs vfs.FS, dir string, db raftDisk, guard *writeGuard) (*journaledLog, error) {
 	j, err := readJournal(fs, dir, db, guard)
-	if err != nil || j.state.salt == 0 || j.damage != nil {
+	if err != nil || !j.state.isInUse() || j.damage != nil {
 		return j, err
 	}
 
@@ -142,28 +153,15 @@ func (j *journaledLog) readState() error {
 	b, err := j.stable.Get([]byte(keyJournal))
 	switch {
 	case err != nil && err.Error() == errNotFound.Error():
-		return j.requireNoFile()
+		return nil
 	case err != nil:
 		return err
 	case len(b) != 8+4:
 		return j.damageError(fmt.Errorf("its record in the database has %d bytes", len(b)))
 	}
 
-	j.hasKey = true
 	j.state = journalState{salt: binary.BigEndian.Uint64(b), blocks: int(binary.BigEndian.Uint32(b[8:]))}
 	return nil
-}
-
-// requireNoFile checks a database without keyJournal. The key is stored before the file is created, and is never deleted.
-func (j *journaledLog) requireNoFile() error {
-	_, err := j.fs.Stat(j.path)
-	switch {
-	case errors.Is(err, iofs.ErrNotExist):
-		return nil
-	case err != nil:
-		return err
-	}
-	return j.damageError(errors.New("the database beside it has no record of it"))
 }
 
 // readImage returns a shorter image if the file is missing or cut off.
@@ -176,7 +174,7 @@ func (j *journaledLog) readImage() (journalImage, error) {
 		return nil, err
 	}
 
-	image, err := io.ReadAll(io.LimitReader(f, int64(j.state.blocks)*blockBytes))
+	image, err := io.ReadAll(f)
 	return image, errors.Join(err, f.Close())
 }
 
@@ -194,8 +192,8 @@ func (j *journaledLog) lock() (unlock func()) {
 
 // start creates the journal, unless it is in use. Appends continue while it writes the file.
 func (j *journaledLog) start(bytes int) error {
-	if mayCreate, err := j.beginCreation(); !mayCreate {
-		return err
+	if !j.beginCreation() {
+		return nil
 	}
 	state := journalState{salt: firstSalt(), blocks: max(1, bytes/blockBytes)}
 	file, err := createJournalFile(j.fs, j.path, state)
@@ -213,20 +211,13 @@ func (j *journaledLog) start(bytes int) error {
 	return nil
 }
 
-func (j *journaledLog) beginCreation() (mayCreate bool, _ error) {
+func (j *journaledLog) beginCreation() (mayCreate bool) {
 	defer j.lock()()
 	if j.file != nil || j.isBeingCreated || time.Now().Before(j.retryAt) {
-		return false, nil
-	}
-
-	if !j.hasKey {
-		if err := j.storeState(journalState{}); err != nil {
-			return false, err
-		}
-		j.hasKey = true
+		return false
 	}
 	j.isBeingCreated = true
-	return true, nil
+	return true
 }
 
 // stop moves the journal's entries to the database, and removes its file. After an error, the log is intact and usable.
@@ -242,7 +233,7 @@ func (j *journaledLog) stopLocked() error {
 	if j.file == nil {
 		return j.removeFile() // a crash may have left one
 	}
-	if err := j.checkpoint(journalState{}); err != nil {
+	if err := j.checkpoint(j.state.stopped()); err != nil {
 		return err
 	}
 
@@ -270,7 +261,7 @@ func (j *journaledLog) storeForRecovery(logs []*raft.Log) error {
 	defer j.lock()()
 	whole := slices.Concat(*j.tail.Load(), logs)
 	j.tail.Store(&whole)
-	if err := j.checkpoint(journalState{}); err != nil {
+	if err := j.checkpoint(j.state.stopped()); err != nil {
 		return err
 	}
 	j.damage = nil

@@ -455,6 +455,21 @@ func TestJournalDamageIsNoticed(t *testing.T) {
 	})
 }
 
+// TestDatabaseOfACleanStopBesideALaterJournal puts an earlier database back. The journal must not pass as a leftover.
+func TestDatabaseOfACleanStopBesideALaterJournal(t *testing.T) {
+	t.Parallel()
+	r := newJournalRig(t, 1)
+	mustSucceed(t, r.start(), r.log.StoreLogs(r.entries(1, 8)), r.log.stop())
+	earlier := *r.db
+	mustSucceed(t, r.start(), r.log.StoreLogs(r.entries(2, 8)))
+
+	r = r.afterPowerCut(0)
+	r.db = &earlier
+	if err := r.open(); !errors.Is(err, errForeignJournal) {
+		t.Errorf("the log opens without the journal's entry: %v", err)
+	}
+}
+
 func TestJournalStopsBeforeTheDiskIsFull(t *testing.T) {
 	t.Parallel()
 	r := newJournalRig(t, 1)

@@ -163,11 +163,13 @@ type journalRecords struct {
 	last, end int // the first block of the last record, and the block after it
 }
 
+var errForeignJournal = errors.New("it was copied from another time or another node than the database beside it")
+
 // readRecords reads the records with the given salt. Unless it can prove that no append that finished is missing, it
 // returns an error, along with the records before the damage.
 func (m journalImage) readRecords(salt uint64) (r journalRecords, _ error) {
 	if m.hasForeignSector(salt) {
-		return r, errors.New("it was copied from another time or another node than the database beside it")
+		return r, errForeignJournal
 	}
 
 	for r.end < len(m)/blockBytes {
@@ -232,20 +234,26 @@ func (m journalImage) firstIntactHead(block int) (recordHead, bool) {
 	return recordHead{}, false
 }
 
-// hasForeignSector reports whether a sector has a later salt, or that of another file.
+// isForeignTo reports whether a sector has a later salt than the given one, or that of another file.
+func (h recordHead) isForeignTo(salt uint64) bool { return salt-h.salt >= saltsPerFile }
+
 func (m journalImage) hasForeignSector(salt uint64) bool {
-	for i := range len(m) / sectorBytes {
-		if h, _, intact := m.sector(i); intact && salt-h.salt >= saltsPerFile {
-			return true
-		}
-	}
-	return false
+	return m.hasIntactSector(func(h recordHead) bool { return h.isForeignTo(salt) })
+}
+
+// hasForeignRecord ignores unused sectors, because a new file exists before the database has its salt.
+func (m journalImage) hasForeignRecord(salt uint64) bool {
+	return m.hasIntactSector(func(h recordHead) bool { return h.length > 0 && h.isForeignTo(salt) })
 }
 
 // hasRecordAfter reports whether a record begins after a block. An append begins only after the one before it has finished.
 func (m journalImage) hasRecordAfter(salt uint64, block int) bool {
-	for i := block * blockSectors; i < len(m)/sectorBytes; i++ {
-		if h, _, intact := m.sector(i); intact && h.salt == salt && int(h.block) > block {
+	return m.hasIntactSector(func(h recordHead) bool { return h.salt == salt && int(h.block) > block })
+}
+
+func (m journalImage) hasIntactSector(matches func(recordHead) bool) bool {
+	for i := range len(m) / sectorBytes {
+		if h, _, intact := m.sector(i); intact && matches(h) {
 			return true
 		}
 	}
