@@ -251,23 +251,6 @@ func (j *journaledLog) stopUnlessDiskFull() error {
 	return nil
 }
 
-// storeForRecovery appends entries even if the journal is damaged, which it then gives up. Until the last step, the damage
-// keeps the node from starting, so it never runs with a shorter log but without those entries.
-func (j *journaledLog) storeForRecovery(logs []*raft.Log) error {
-	if j.damage == nil {
-		return j.StoreLogs(logs)
-	}
-
-	defer j.lock()()
-	whole := slices.Concat(*j.tail.Load(), logs)
-	j.tail.Store(&whole)
-	if err := j.checkpoint(j.state.stopped()); err != nil {
-		return err
-	}
-	j.damage = nil
-	return j.removeFile()
-}
-
 // removeFile may be called only while the database records that the journal is not in use.
 func (j *journaledLog) removeFile() error {
 	if _, err := j.fs.Stat(j.path); errors.Is(err, iofs.ErrNotExist) {

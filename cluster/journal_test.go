@@ -11,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 	"testing"
 	"testing/synctest"
@@ -664,87 +663,6 @@ func TestJournalWithoutSpace(t *testing.T) {
 	}
 }
 
-// writeKilledLog leaves the entries 3 to 8 in the journal, as a killed process does.
-func writeKilledLog(t *testing.T, kind LogKind) LogOptions {
-	t.Helper()
-	o := LogOptions{Dir: t.TempDir(), Kind: kind, Logger: slog.New(slog.DiscardHandler)}
-	writeLog(t, o, position{2, 1}, []run{{1, 2, 1}})
-	l, err := OpenLog(o)
-	mustSucceed(t, err)
-	mustSucceed(t, l.journal.start(journalBytes))
-	for i := uint64(3); i <= 8; i++ {
-		mustSucceed(t, l.entries.StoreLog(&raft.Log{Index: i, Term: 1, Data: fmt.Append(nil, i)}))
-	}
-	mustSucceed(t, l.Close())
-	return o
-}
-
-// TestToolsReadTheJournal runs fsck, a recovery and a start on both kinds of log.
-func TestToolsReadTheJournal(t *testing.T) {
-	t.Parallel()
-	for _, kind := range []LogKind{LogBolt, LogPebble} {
-		o := writeKilledLog(t, kind)
-		if sum := CheckLog(o.Dir, nil, func(problem string) { t.Error(problem) }); sum.Last != 8 {
-			t.Errorf("%s: fsck finds %+v", kind, sum)
-		}
-		if applied, err := replayAll(o); err != nil || !slices.Equal(applied, []string{"3", "4", "5", "6", "7", "8"}) {
-			t.Errorf("%s: a recovery applies %q: %v", kind, applied, err)
-		}
-
-		offline, err := OpenOfflineLog(o.Dir, o.Logger)
-		mustSucceed(t, err)
-		_, err = offline.ForceSingleVoter("a", []byte("10"))
-		mustSucceed(t, err, offline.Close())
-
-		l, err := OpenLog(o)
-		mustSucceed(t, err)
-		if last, err := l.db.LastIndex(); last != 10 || err != nil {
-			t.Errorf("%s: after a start, the database ends at %d: %v", kind, last, err)
-		}
-		mustSucceed(t, l.Close())
-	}
-}
-
-// TestToolsAndADamagedJournal checks that each names the file and leaves it as it is, until a recovery keeps what is intact.
-func TestToolsAndADamagedJournal(t *testing.T) {
-	t.Parallel()
-	o := writeKilledLog(t, LogBolt)
-	path := filepath.Join(o.Dir, journalFile)
-	image, err := os.ReadFile(path)
-	mustSucceed(t, err)
-	image[5*blockBytes+sectorHeadBytes] ^= 1
-	mustSucceed(t, os.WriteFile(path, image, 0o600))
-
-	var problems []string
-	CheckLog(o.Dir, nil, func(problem string) { problems = append(problems, problem) })
-	if len(problems) != 1 || !strings.Contains(problems[0], path) {
-		t.Errorf("fsck reports %q", problems)
-	}
-	_, startErr := OpenLog(o)
-	_, readErr := OpenOfflineLogIn(vfs.Default, o.Dir, o.Logger)
-	for _, err := range []error{startErr, readErr} {
-		if storage.KindOf(err) != storage.KindCorrupt || !strings.Contains(err.Error(), path) {
-			t.Errorf("opening returns %v", err)
-		}
-	}
-	if applied, err := replayAll(o); err != nil || !slices.Equal(applied, []string{"3", "4", "5", "6", "7"}) {
-		t.Errorf("a dry run applies %q: %v", applied, err)
-	}
-	if after, err := os.ReadFile(path); err != nil || !bytes.Equal(after, image) {
-		t.Errorf("the file has changed: %v", err)
-	}
-
-	offline, err := OpenOfflineLog(o.Dir, o.Logger)
-	mustSucceed(t, err)
-	damage := offline.JournalDamage()
-	index, err := offline.ForceSingleVoter("a", []byte("9"))
-	mustSucceed(t, err, offline.Close())
-	sum := CheckLog(o.Dir, nil, func(problem string) { t.Error(problem) })
-	if index != 9 || sum.Last != 9 || damage != "the sector at byte 20480 fails its checksum" {
-		t.Errorf("the recovery ends at %d and the log at %d, after the damage %q", index, sum.Last, damage)
-	}
-}
-
 // TestPurgeAndCloseRemoveTheJournal looks for a purged command in the files of a running node.
 func TestPurgeAndCloseRemoveTheJournal(t *testing.T) {
 	t.Parallel()
@@ -762,8 +680,10 @@ func TestPurgeAndCloseRemoveTheJournal(t *testing.T) {
 		t.Fatal("the journal is not in use")
 	}
 
+	const damaged = damagedJournalPrefix + "1"
+	mustSucceed(t, os.WriteFile(filepath.Join(node.dir, damaged), []byte("retired secret"), 0o600))
 	mustSucceed(t, node.raft.Purge(t.Context(), through))
-	if hasSecret(journalFile) || hasSecret(raftFile) {
+	if hasSecret(journalFile) || hasSecret(raftFile) || hasSecret(damaged) {
 		t.Error("the log's files still have the purged command")
 	}
 

@@ -30,6 +30,8 @@ type OfflineLog struct {
 	log *Log
 	// appliedBeyond is the end of a log whose damaged journal has lost entries that the FSM has applied; 0: it has not.
 	appliedBeyond uint64
+	// salvaged are the entries behind the journal's damage that continue the state of the FSM.
+	salvaged []*raft.Log
 }
 
 // LogEnd describes the end of a Raft log.
@@ -115,7 +117,7 @@ func (l *OfflineLog) Replay(fsm raft.BatchingFSM, fsmIndex uint64) (LogEnd, erro
 	} else if snapshot, _ := l.log.newestSnapshot(); first != 0 { // startingPoint has read it
 		first = min(first, snapshot.index+1)
 	}
-	if err := l.applyFrom(first, fsm, &end); err != nil {
+	if err := applyFrom(l.log.entries, first, fsm, &end); err != nil {
 		return LogEnd{}, storage.E(op, storage.KindCorrupt, err)
 	}
 
@@ -124,15 +126,35 @@ func (l *OfflineLog) Replay(fsm raft.BatchingFSM, fsmIndex uint64) (LogEnd, erro
 		end.Index = fsmIndex
 		end.Appended = time.Time{}
 	}
+	if err := l.applySalvaged(fsm, &end); err != nil {
+		return LogEnd{}, storage.E(op, storage.KindCorrupt, err)
+	}
 	return end, nil
 }
 
+// applySalvaged continues with the intact entries behind the journal's damage, if the FSM has all before them.
+func (l *OfflineLog) applySalvaged(fsm raft.BatchingFSM, end *LogEnd) (err error) {
+	first := end.Index + 1
+	l.salvaged, err = l.log.journal.salvage(first)
+	if err != nil || len(l.salvaged) == 0 {
+		return err
+	}
+
+	store := raft.NewInmemStore()
+	if err := store.StoreLogs(l.salvaged); err != nil {
+		return err
+	}
+	last := l.salvaged[len(l.salvaged)-1]
+	end.Index, end.Term = last.Index, last.Term
+	return applyFrom(store, first, fsm, end)
+}
+
 // applyFrom applies the entries from `first` to the end of the log, and records the last members and time in `end`.
-func (l *OfflineLog) applyFrom(first uint64, fsm raft.BatchingFSM, end *LogEnd) error {
+func applyFrom(entries raft.LogStore, first uint64, fsm raft.BatchingFSM, end *LogEnd) error {
 	batch := make([]*raft.Log, 0, replayBatch)
 	for i := first; i != 0 && i <= end.Index; i++ {
 		var e raft.Log
-		if err := l.log.entries.GetLog(i, &e); err != nil {
+		if err := entries.GetLog(i, &e); err != nil {
 			return fmt.Errorf("entry %d: %w", i, err)
 		}
 		if e.Type == raft.LogConfiguration {
@@ -198,16 +220,21 @@ func (l *OfflineLog) ForceSingleVoter(id storage.NodeID, command []byte) (index 
 	term = max(term, end.Term)
 	if l.appliedBeyond > end.Index { // the FSM is durable, and takes the place of the lost entries
 		end.Index = l.appliedBeyond
-		if err := l.log.writeSnapshot([]storage.NodeID{id}, end.Index, term, Placeholder{}); err != nil {
+		snapshotTerm := term
+		if len(l.salvaged) > 0 {
+			snapshotTerm = l.salvaged[0].Term // terms never decrease
+		}
+		if err := l.log.writeSnapshot([]storage.NodeID{id}, end.Index, snapshotTerm, Placeholder{}); err != nil {
 			return 0, storage.E(op, storage.KindInternal, err)
 		}
 	}
 
+	end.Index += uint64(len(l.salvaged))
 	entries := []*raft.Log{
 		{Index: end.Index + 1, Term: term, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(configurationOf(id)), AppendedAt: time.Now()},
 		{Index: end.Index + 2, Term: term, Type: raft.LogCommand, Data: command, AppendedAt: time.Now()},
 	}
-	if err := l.log.journal.storeForRecovery(entries); err != nil {
+	if err := l.log.journal.storeForRecovery(slices.Concat(l.salvaged, entries)); err != nil {
 		return 0, storage.E(op, storage.KindInternal, fmt.Errorf("write log: %w", err))
 	}
 	return end.Index + 2, nil

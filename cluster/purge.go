@@ -48,6 +48,9 @@ func (r *Raft) Purge(ctx context.Context, through uint64) error {
 		if err := r.log.journal.stop(); err != nil { // obsolete records keep their bytes
 			return err
 		}
+		if err := r.log.journal.removeDamagedCopies(); err != nil {
+			return err
+		}
 		return r.log.db.dropDeleted(ctx)
 	})
 }

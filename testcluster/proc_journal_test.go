@@ -21,6 +21,26 @@ import (
 func TestSingleNodeLosesItsJournal(t *testing.T) {
 	testenv.Long(t)
 	runBesideOthers(t)
+	recoverAfterHarm(t, 0, os.Remove)
+}
+
+// TestSingleNodeKeepsTheWritesBehindDamage damages the journal's first record. The last uploads are only in later ones.
+func TestSingleNodeKeepsTheWritesBehindDamage(t *testing.T) {
+	testenv.Long(t)
+	runBesideOthers(t)
+	recoverAfterHarm(t, 5, func(journal string) error {
+		image, err := os.ReadFile(journal)
+		if err != nil {
+			return err
+		}
+		image[40] ^= 1
+		return os.WriteFile(journal, image, 0o600)
+	})
+}
+
+// recoverAfterHarm kills a node right after its last uploads, harms its journal, recovers it and reads all uploads.
+func recoverAfterHarm(t *testing.T, lastUploads int, harm func(journal string) error) {
+	t.Helper()
 	p := processes.Start(t, processes.Build(t), 1, processes.Options{})
 	journal := filepath.Join(p.Dir(0), datadir.Raft, "raft.journal")
 	p.WaitFor("the journal", func() bool {
@@ -30,18 +50,22 @@ func TestSingleNodeLosesItsJournal(t *testing.T) {
 
 	key := p.Account(100_000)
 	var cids []storage.CID
-	for i := range uint64(20) {
-		u, err := p.PutUntil(t.Context(), 0, key, content(i, 500), 30)
-		if err != nil {
-			t.Fatal(err)
+	upload := func(n int) {
+		for range n {
+			u, err := p.PutUntil(t.Context(), 0, key, content(uint64(len(cids)), 500), 30)
+			if err != nil {
+				t.Fatal(err)
+			}
+			cids = append(cids, u.CID)
 		}
-		cids = append(cids, u.CID)
 	}
+	upload(20)
 	for grace := range 300 { // these push the uploads out of the metadata's buffer
 		setGrace(t, p, 100_000+grace)
 	}
+	upload(lastUploads)
 	p.Kill(0)
-	if err := os.Remove(journal); err != nil {
+	if err := harm(journal); err != nil {
 		t.Fatal(err)
 	}
 
