@@ -19,10 +19,17 @@ func (c *Cluster) SetGrace(d time.Duration) {
 	c.Configure(fmt.Sprintf(`{"deletion_grace_seconds":%d}`, int64(d.Seconds())))
 }
 
-// Configure changes settings of the cluster. They are given as JSON.
+// Configure changes settings of the cluster. They are given as JSON. When it returns, they apply on every running node
+// that can read from the leader.
 func (c *Cluster) Configure(settings string) {
 	c.tb.Helper()
 	c.clients.Configure(c.servingNode(), settings)
+
+	for i := range c.nodes {
+		if n := c.Running(i); n != nil && !c.hasCutLink(i) {
+			_ = n.CatchUp(context.Background()) // it has its own timeout, and a test may have broken the node on purpose
+		}
+	}
 }
 
 // collect runs one pass of garbage collection on node i. The pass begins with a read from the leader, and a busy
