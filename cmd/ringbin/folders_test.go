@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -254,6 +255,25 @@ func TestPutIsRefused(t *testing.T) {
 		if code != exitcode.Refused || !strings.Contains(problems, c.want) || requests.Load() != c.requests {
 			t.Errorf("%s: exit code %d after %d requests: %s", c.body, code, requests.Load(), problems)
 		}
+	}
+}
+
+// TestInterruptedUploadMayBeStored presses Ctrl-C while the node has the whole request.
+func TestInterruptedUploadMayBeStored(t *testing.T) {
+	t.Parallel()
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	url := uploadServer(t, func(_ http.ResponseWriter, r *http.Request) {
+		_, _ = io.Copy(io.Discard, r.Body)
+		interrupt()
+		<-r.Context().Done()
+	})
+
+	var problems strings.Builder
+	args := []string{"put", fileSet{"a": "1", "b": "2"}.write(t), "--key=k", url}
+	code := execute(ctx, streams{in: strings.NewReader(""), out: io.Discard, err: &problems}, args)
+	if code != exitcode.Interrupted || !strings.Contains(problems.String(), "may have been made") {
+		t.Errorf("exit code %d: %s", code, &problems)
 	}
 }
 

@@ -54,6 +54,7 @@ func execute(ctx context.Context, s streams, args []string) int {
 		args = []string{"--version"}
 	}
 	root.SetArgs(withImageCommand(root, args))
+	ctx, interruption := cli.WithInterruption(ctx)
 	cmd, err := root.ExecuteContextC(cli.WithServeParser(ctx, parseServeLine))
 	if err == nil {
 		return exitcode.OK
@@ -63,7 +64,7 @@ func execute(ctx context.Context, s streams, args []string) int {
 	}
 	endsBySignal := cmd.Name() == "serve" || cmd.Name() == "dev" || errors.Is(err, node.ErrBackupBehind)
 	if ctx.Err() != nil && !endsBySignal {
-		err = exitcode.Attach(exitcode.Interrupted, errors.New("interrupted"))
+		err = interruption.Err()
 	}
 	err = cli.ExplainError(cmd, args, err)
 	if serve.IsService(cmd) { // the reader of its log may have stalled

@@ -176,8 +176,10 @@ func (o *ClientOptions) ClientWithKey(urls []string, key string) (*client.Client
 			})
 		}
 	}
-	if IsFlagTrue(o.Cmd, "verbose") {
-		c.Tried = func(method, at, outcome string, took time.Duration) {
+	verbose := IsFlagTrue(o.Cmd, "verbose")
+	c.Tried = func(method, at, outcome string, took time.Duration) {
+		noteAttempt(o.Cmd.Context(), method)
+		if verbose {
 			p.PrintAbove(func() { Warn(o.Cmd, "%s %s: %s after %s", method, at, outcome, took.Round(time.Millisecond)) })
 		}
 	}
