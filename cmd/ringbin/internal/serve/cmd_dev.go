@@ -94,6 +94,7 @@ type devOptions struct {
 	s3       string // address of the first node's S3 port; "": none
 	level    string
 	version  string // of this program
+	json     bool   // print the addresses and keys as JSON
 }
 
 // check rejects addresses that a node would only refuse after the cluster's directory was created.
@@ -139,7 +140,7 @@ replaces it with a new one.`,
 	f.StringVar(&o.level, "log-level", "warn", "debug, info, warn or error")
 
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		o.version = cmd.Root().Version
+		o.version, o.json = cmd.Root().Version, cli.WantsJSON(cmd)
 		return runDev(cmd.Context(), o, cmd.OutOrStdout(), cmd.ErrOrStderr())
 	}
 	return cmd
@@ -170,7 +171,9 @@ func runDev(ctx context.Context, o devOptions, out, errOut io.Writer) error {
 
 	err = d.startAll(ctx)
 	if err == nil {
-		d.printUsageHints(out, cli.IsTerminal(out))
+		err = d.announce(out)
+	}
+	if err == nil {
 		d.serveControlRequests(ctx, orders)
 	}
 
@@ -190,12 +193,9 @@ type devCluster struct {
 
 // startAll starts all nodes, and returns once the cluster and its account can be used.
 func (d *devCluster) startAll(ctx context.Context) error {
-	trust, err := cluster.ParseTrust([]byte(d.state.Secret))
-	if err != nil {
-		return fmt.Errorf("%s: %w", d.stateFile(), err)
+	if err := d.deriveToken(); err != nil {
+		return err
 	}
-	d.token = trust.AdminToken()
-
 	if err := d.choosePorts(ctx); err != nil {
 		return err
 	}
@@ -212,6 +212,15 @@ func (d *devCluster) startAll(ctx context.Context) error {
 	}
 
 	return d.awaitReadyAndCreateAccount(ctx)
+}
+
+func (d *devCluster) deriveToken() error {
+	trust, err := cluster.ParseTrust([]byte(d.state.Secret))
+	if err != nil {
+		return fmt.Errorf("%s: %w", d.stateFile(), err)
+	}
+	d.token = trust.AdminToken()
+	return nil
 }
 
 // isMember reports whether the data directory of node i belongs to a cluster. The node must not be running.
@@ -489,6 +498,14 @@ func (d *devCluster) portsFree(ctx context.Context, first, end int) bool {
 
 func (d *devCluster) addr(i, offset int) string {
 	return net.JoinHostPort("127.0.0.1", strconv.Itoa(d.o.httpPort+portsPerNode*i+offset))
+}
+
+func (d *devCluster) publicURLs() []string {
+	urls := make([]string, d.state.Nodes)
+	for i := range urls {
+		urls[i] = "http://" + d.addr(i, 0)
+	}
+	return urls
 }
 
 // waitAllReady waits until the running nodes are ready. It then starts the other nodes, which join as new members.

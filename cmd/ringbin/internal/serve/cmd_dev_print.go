@@ -2,6 +2,7 @@ package serve
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"io"
 	"os"
@@ -9,7 +10,67 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"ringbin/cmd/ringbin/internal/cli"
 )
+
+// devJSON is what "ringbin dev --output json" prints.
+type devJSON struct {
+	Key        string        `json:"key"`
+	URLs       []string      `json:"urls"`
+	Account    string        `json:"account"`
+	AdminToken string        `json:"admin_token"`
+	DataDir    string        `json:"data_dir"`
+	Nodes      []devNodeJSON `json:"nodes"`
+	S3         devS3JSON     `json:"s3"`
+}
+
+type devNodeJSON struct {
+	Name     string `json:"name"`
+	URL      string `json:"url"`
+	AdminURL string `json:"admin_url"`
+	PID      int    `json:"pid"`
+}
+
+type devS3JSON struct {
+	Endpoint string `json:"endpoint"`
+	Region   string `json:"region"`
+	KeyID    string `json:"access_key_id"`
+	Secret   string `json:"secret_access_key"`
+}
+
+// announce prints the addresses and keys of the ready cluster. JSON is one line, because a script cannot wait for the
+// end of the output.
+func (d *devCluster) announce(out io.Writer) error {
+	if !d.o.json {
+		d.printUsageHints(out, cli.IsTerminal(out))
+		return nil
+	}
+
+	all := devJSON{
+		Key: d.state.Key, URLs: d.publicURLs(), Account: d.state.Account, AdminToken: d.token, DataDir: d.absoluteDir(),
+		S3: devS3JSON{Endpoint: d.s3Endpoint(), Region: s3Region, KeyID: d.state.S3ID, Secret: d.state.S3Secret},
+	}
+	for i, p := range d.nodes {
+		all.Nodes = append(all.Nodes, devNodeJSON{Name: nodeName(i), URL: all.URLs[i], AdminURL: "http://" + d.addr(i, adminOffset), PID: p.cmd.Process.Pid})
+	}
+	return json.NewEncoder(out).Encode(all)
+}
+
+func (d *devCluster) absoluteDir() string {
+	dir, err := filepath.Abs(d.o.dir)
+	if err != nil {
+		return d.o.dir
+	}
+	return dir
+}
+
+func (d *devCluster) s3Endpoint() string {
+	if d.o.s3 != "" {
+		return "http://" + d.o.s3
+	}
+	return "http://" + d.addr(0, 0)
+}
 
 // devExport is a shell variable that "ringbin dev" prints.
 type devExport struct {
@@ -21,14 +82,9 @@ type devExport struct {
 // exports returns the variables for the client, for S3 clients and for the examples in the manual. They are paired so
 // that shared lines fit in 80 columns.
 func (d *devCluster) exports(urls []string, endpoint string) []devExport {
-	dir, err := filepath.Abs(d.o.dir)
-	if err != nil {
-		dir = d.o.dir
-	}
-
 	return []devExport{
 		{name: "RINGBIN_URL", value: strings.Join(urls, ",")},
-		{name: "RINGBIN_DEV_DIR", value: dir},
+		{name: "RINGBIN_DEV_DIR", value: d.absoluteDir()},
 		{name: "RINGBIN_ADMIN_TOKEN", value: d.token},
 		{name: "RINGBIN_KEY", value: d.state.Key},
 		{name: "RINGBIN_PASTE_KEY", value: d.state.PasteKey},
@@ -60,9 +116,8 @@ func (d *devCluster) printUsageHints(out io.Writer, terminal bool) {
 	for i, u := range urls {
 		fmt.Fprintf(&b, "  %s  %s   admin http://%s\n", nodeName(i), u, d.addr(i, adminOffset))
 	}
-	endpoint := urls[0]
+	endpoint := d.s3Endpoint()
 	if d.o.s3 != "" {
-		endpoint = "http://" + d.o.s3
 		fmt.Fprintf(&b, "  S3  %s   on n1\n", endpoint)
 	}
 	fmt.Fprintf(&b, "Log in at %s/login (RINGBIN_KEY) or /admin (admin token).\n", urls[0])
