@@ -201,6 +201,7 @@ func TestEveryCommandWithSeveralOperandsIsChecked(t *testing.T) {
 	t.Parallel()
 	root := newRootCommand(streams{})
 	checked := map[string]bool{"ringbin dev stop": true, "ringbin dev start": true} // see devstop.txtar
+	checked["ringbin dev chaos"] = true                                             // its operands are one command line
 	for _, c := range badLastOperand {
 		cmd, _, err := root.Find(strings.Fields(c.line))
 		if err != nil {

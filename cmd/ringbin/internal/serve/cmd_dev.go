@@ -124,12 +124,14 @@ func DevCommand() *cobra.Command {
 		Long: `Run a cluster on localhost, with one process per node and a demo account. Paste the
 printed export lines into another shell to use it. There, "ringbin dev stop n2" kills
 a node, "ringbin dev start n2" restarts it, and "ringbin dev grow 5" adds nodes.
+With --output json, the URLs and keys are one line of JSON, printed once the cluster
+is ready.
 
 Ctrl-C stops all nodes. The next run reuses their data, and picks other ports if the
 previous ones are in use. If you remove a node or delete its directory, the next run
 replaces it with a new one.`,
 	}
-	cmd.AddCommand(devStopCommand(), devStartCommand(), devGrowCommand(), devServeCommand())
+	cmd.AddCommand(devStopCommand(), devStartCommand(), devGrowCommand(), devChaosCommand(), devServeCommand())
 
 	f := cmd.Flags()
 	f.IntVar(&o.nodes, "nodes", 3, "number of nodes in a new cluster, 1 to 9")
