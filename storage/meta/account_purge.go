@@ -95,6 +95,9 @@ func (s *purgeStep) run() (passed bool) {
 	if s.level() >= Level7 {
 		stages = append(stages, s.removeLapsedUploads, s.removeDisplaced)
 	}
+	if s.level() >= Level8 {
+		stages = append(stages, s.removeResumables)
+	}
 	for s.job.Stage < len(stages) && stages[s.job.Stage]() {
 		s.job.Stage, s.job.From = s.job.Stage+1, nil
 	}

@@ -19,6 +19,7 @@ type heldContent struct {
 	account   string // account whose quota the content uses
 	cid       storage.CID
 	takenDown bool
+	graceless bool       // see [refRecord]
 	class     usageClass // the quota counters for a new reference; classNone means classFree here
 }
 
@@ -63,7 +64,7 @@ func (h heldContent) refID() refID { return refID{cid: h.cid, kind: h.kind, hold
 
 // toRefRecord returns the stored form of the reference. The reference does not expire.
 func (h heldContent) toRefRecord() refRecord {
-	return refRecord{Expires: never, Account: h.account, Class: h.class}
+	return refRecord{Expires: never, Account: h.account, Graceless: h.graceless, Class: h.class}
 }
 
 // checkContentQuota refuses new content that would exceed a quota of the account. The argument `old` is the

@@ -73,6 +73,8 @@ type CommitUpload struct {
 	TypeDeclared bool `cbor:"8,keyasint,omitempty"`
 	// CostMax is the most cents that the upload may cost, or nil for any. From Level8 on.
 	CostMax *int64 `cbor:"9,keyasint,omitempty"`
+	// Resumable is the id of the resumable upload that the command finishes, if any. From Level8 on.
+	Resumable string `cbor:"10,keyasint,omitempty"`
 }
 
 // UploadResult is the result of CommitUpload.
@@ -89,7 +91,7 @@ type UploadResult struct {
 }
 
 func (c CommitUpload) requiredLevel() Level {
-	if c.CostMax != nil {
+	if c.CostMax != nil || c.Resumable != "" {
 		return Level8
 	}
 	if c.TypeDeclared {
@@ -101,6 +103,10 @@ func (c CommitUpload) requiredLevel() Level {
 // commitUpload records that an account has uploaded content, and charges the account in the same
 // log entry (invariant I7). The receipts must prove that enough nodes have stored the content.
 func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
+	if c.Resumable != "" {
+		return t.finishResumable(h, c)
+	}
+
 	requireOwnAccount(h, c.Account)
 	refuseInvalidIf(c.Days < 1 || c.Days > daysAheadMax, "days", "1 to 36500")
 	old, held := t.findUploadToReplace(c.CID, c.Account) // first, because it can change the account

@@ -22,7 +22,7 @@ const (
 	UseSchema     UseKind = "schema"     // a schema doc
 	UseObject     UseKind = "object"     // the current version of an S3 object
 	UseNoncurrent UseKind = "noncurrent" // an older version of an S3 object
-	UseMultipart  UseKind = "multipart"  // an unfinished multipart upload
+	UseMultipart  UseKind = "multipart"  // an unfinished multipart or resumable upload
 )
 
 // ContentUser identifies a record that uses content, in the terms of its own API.
@@ -65,6 +65,7 @@ func (f *FSM) ContentUses(cursor string, limit int, now int64) (uses []ContentUs
 		w.scan(0, []byte{tableSchemaDocs}, w.addSchemaDoc)
 		w.scan(0, []byte{tableNotes}, w.addNote)
 		w.scan(0, []byte{tableBuckets}, w.addBucket)
+		w.scan(0, allResumablesPrefix(), w.addResumable)
 		if w.next != nil {
 			b, err := table.Marshal(w.next)
 			table.AbortOnError(err)
@@ -181,7 +182,7 @@ func (w *useWalk) addBucket(k, v []byte) {
 	})
 	w.scan(1, key(tableUploadsOf).u64(uint64(b.Number)), func(k, _ []byte) {
 		if u, ok := table.Get[Upload](w.r, uploadKey(uploadIDFromListKey(k))); ok && u.Expires > w.now {
-			w.addParts(ContentUser{Kind: UseMultipart, ID: u.ID, Bucket: b.Name, Key: u.Key, Account: u.Account}, u.ID)
+			w.addParts(2, ContentUser{Kind: UseMultipart, ID: u.ID, Bucket: b.Name, Key: u.Key, Account: u.Account}, u.ID)
 		}
 	})
 	w.scan(1, noncurrentVersionsPrefix(b.Number), func(k, v []byte) {
@@ -192,15 +193,21 @@ func (w *useWalk) addBucket(k, v []byte) {
 func (w *useWalk) addObject(kind UseKind, b Bucket, o Object) {
 	user := ContentUser{Kind: kind, Bucket: b.Name, Key: o.Key, Version: b.VersionID(o), Account: b.Account, Size: o.Size}
 	if o.Upload != "" {
-		w.addParts(user, o.Upload)
+		w.addParts(2, user, o.Upload)
 		return
 	}
 	w.add(ContentUse{ContentUser: user, CID: o.CID}, o.TakenDown || o.Marker) // the CID of an encrypted object has another size
 }
 
-func (w *useWalk) addParts(user ContentUser, upload string) {
+func (w *useWalk) addResumable(k, _ []byte) {
+	if u := listedUpload(w.r, k); u.Expires > w.now {
+		w.addParts(1, ContentUser{Kind: UseMultipart, ID: u.ID, Account: u.Account}, u.ID)
+	}
+}
+
+func (w *useWalk) addParts(depth int, user ContentUser, upload string) {
 	prefix := uploadPartsPrefix(upload)
-	w.scan(2, prefix, func(k, v []byte) {
+	w.scan(depth, prefix, func(k, v []byte) {
 		p := table.Decode[Part](k, v)
 		w.add(ContentUse{ContentUser: user, CID: p.CID, Part: int64(binary.BigEndian.Uint64(k[len(prefix):]))}, p.TakenDown)
 	})

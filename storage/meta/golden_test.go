@@ -90,6 +90,9 @@ func goldenCommands() []Command {
 	}
 	return []Command{
 		Tick{},
+		BeginResumable{ID: "upload1", Terms: goldenResumableTerms()},
+		AppendPiece{Upload: "upload1", Offset: 300, CID: &cid, Receipts: goldenLateReceipts(), Extends: true, Receiving: true},
+		AbortResumable{Upload: "upload1"},
 		CreateAccount{ID: "acc_1", Email: "Ann@Example.org", Name: "Änn", BalanceCents: 1234, EntryID: "txn_1"},
 		UpdateAccount{ID: "acc_1", Disabled: new(true), Name: new("Ann"), Email: new("ann@example.net"), QuotaBytes: new(int64(1 << 40))},
 		Deposit{EntryID: "txn_2", Account: "acc_1", AmountCents: 5000, Reference: "wire 17"},
@@ -268,6 +271,7 @@ func goldenPaste69() *Paste69Patch {
 var laterFields = map[string]Command{
 	"AdmitIdentity.Roles":                    AdmitIdentity{Issuer: "i", Subject: "s", Roles: []string{"staff"}},
 	"AdmitIdentity.RolesUnknown":             AdmitIdentity{Issuer: "i", Subject: "s", RolesUnknown: true},
+	"CommitUpload.Resumable":                 CommitUpload{Account: "acc_1", CID: sized(5, 'x'), Days: 30, EntryID: "txn_8", Resumable: "upload1"},
 	"CommitUpload.CostMax":                   CommitUpload{Account: "acc_1", CID: sized(5, 'x'), Days: 30, EntryID: "txn_8", CostMax: new(int64(3))},
 	"SetSettings.Patch.KeysMax":              SetSettings{Patch: SettingsPatch{KeysMax: new(int64(500))}},
 	"SetSettings.Patch.SingleNodeOK":         SetSettings{Patch: SettingsPatch{SingleNodeOK: new(true)}},
@@ -443,6 +447,7 @@ var laterInValues = map[string]bool{
 	"Bucket.Ownership": true, "Bucket.InitialOwnership": true, // in TestGoldenBucketConfiguration
 	"Bucket.Options":   true,                                    // in TestGoldenBucketConfiguration
 	"Account.Deletion": true, "Redeemed.Account.Deletion": true, // in TestGoldenAccountDeletion
+	"Upload.Resumable":  true,                            // in TestGoldenResumable
 	"Upload.Origin":     true,                            // in TestGoldenOrigins
 	"Upload.Encryption": true, "Bucket.Encryption": true, // in TestGoldenEncryption
 	"Upload.Match": true, "Upload.By": true, "Upload.Sums": true, "Upload.Properties": true, "Upload.LockedUntil": true, "Upload.Holds": true,

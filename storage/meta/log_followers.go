@@ -115,7 +115,8 @@ func SummarizeEntry(data []byte) (s EntrySummary, err error) {
 }
 
 // newContentOf returns the content for which a command has receipts, or the zero CID. Only such a command can give content
-// its first reference. SetForm has receipts too, but only for content that has one.
+// its first reference. SetForm has receipts too, but only for content that has one. Followers do not copy the blob of an
+// [AppendPiece].
 func newContentOf(command Command) (cid storage.CID, burnable bool) {
 	var receipts []storage.Receipt
 	switch c := command.(type) {

@@ -73,7 +73,7 @@ func TestFeedNamesAllNewContent(t *testing.T) {
 		}
 	}
 	for typ := range byCommand {
-		if command := reflect.New(typ).Elem(); typ != reflect.TypeFor[SetForm]() {
+		if command := reflect.New(typ).Elem(); typ != reflect.TypeFor[SetForm]() && typ != reflect.TypeFor[AppendPiece]() {
 			visit(command, command)
 		}
 	}

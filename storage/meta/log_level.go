@@ -100,7 +100,8 @@ const (
 	//   - the event log: entries have an [Initiator], and an [Edit] for each changed value;
 	//   - bins: undo restores the versions of one whose first record was taken down;
 	//   - moves: [MoveObjects], and [ForgetDisplaced].Rows;
-	//   - uploads: a renewal follows its filename, [KeepLostUpload], [Entry].Renewal, and a cost limit in [CommitUpload];
+	//   - uploads: a renewal follows its filename, [KeepLostUpload], [Entry].Renewal, a cost limit in [CommitUpload],
+	//     and [Resumable];
 	//   - content: a new reference with [ShardReceipts] keeps the shards, and undo's limit follows the quota;
 	//   - undo: a bucket keeps its Deny statements, an object that was not public stays private, and an upload gets no renewal.
 	Level8 Level = 8

@@ -36,6 +36,7 @@ func TestStoredCommandNames(t *testing.T) {
 		27: "CondemnEarly", 28: "SetForm", 205: "SetRenewal", 206: "RenewDue", 207: "RetryRenewal", 248: "KeepLostUpload",
 		210: "SetDigest", 220: "RestoreObject", 221: "RestorePart", 222: "RestoreBucket", 223: "RestoreItem", 224: "RestoreBinVersion",
 		225: "ForgetDisplaced", 226: "SetBucketUndo",
+		212: "BeginResumable", 213: "AppendPiece", 214: "AbortResumable",
 		234: "MoveObjects", 242: "ProtectUpload",
 		127: "GrantScopes", 128: "RecordScopeRefusal", 129: "SetBucketQuota", 130: "SetKeyPolicy",
 		180: "CreateGroup", 181: "ChangeGroup", 182: "DeleteGroup", 183: "SetMembers", 184: "TransferBucket", 185: "ImportS3Key",

@@ -456,6 +456,16 @@ var specs = indexSpecsByType(
 			return itemTarget(audited.Update, audited.Content, c.CID.String())
 		}),
 
+	defineCommand(212, "BeginResumable", (*tx).beginResumable, Level8,
+		rules{withdraws: no, duringHandover: no, anonymous: no},
+		notAudited),
+	defineCommand(213, "AppendPiece", (*tx).appendPiece, Level8,
+		rules{withdraws: no, duringHandover: no, anonymous: no},
+		notAudited),
+	defineCommand(214, "AbortResumable", (*tx).abortResumable, Level8,
+		rules{withdraws: no, duringHandover: no, anonymous: no},
+		notAudited),
+
 	defineCommand(210, "SetDigest", (*tx).setDigest, Level7,
 		rules{withdraws: no, duringHandover: no, anonymous: no},
 		notAudited),

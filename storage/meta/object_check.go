@@ -46,6 +46,10 @@ func (c *check) checkBucketObjects() {
 	c.checkObjectVersions()
 	table.Scan(c.r, []byte{tableUploadsOf}, func(k, _ []byte) bool {
 		id := k[1 : 1+8]
+		if binary.BigEndian.Uint64(id) == noBucket {
+			c.checkListedResumable(k)
+			return true
+		}
 		if b := c.objects.buckets[int64(binary.BigEndian.Uint64(id))]; b != nil {
 			u, _ := table.Get[Upload](c.r, uploadKey(uploadIDFromListKey(k)))
 			c.checkUploadCharged(b.Bucket, u.ID)
@@ -211,7 +215,10 @@ func (a *audit) countUploads(r table.Reader) {
 		u := table.Decode[Upload](k, v)
 		if u.References != 0 {
 			a.updateRecomputedUsage(u.Account, func(to *Account) {
-				to.Free.References, to.Free.Uploads = to.Free.References+u.References, to.Free.Uploads+1
+				to.Free.References += u.References
+				if !u.Resumable.IsFinished() {
+					to.Free.Uploads++
+				}
 			})
 		}
 		if copies := u.Objects - 1; copies > 0 {

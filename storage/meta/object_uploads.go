@@ -16,7 +16,7 @@ import (
 // upload. Copies of the object refer to the same upload. When no object refers to the upload any longer, [Sweep]
 // commands remove its parts in batches.
 
-// Upload is an S3 multipart upload.
+// Upload is an S3 multipart upload, or a resumable HashBin upload.
 type Upload struct {
 	ID      string `cbor:"1,keyasint"`
 	Bucket  string `cbor:"2,keyasint"`
@@ -61,6 +61,9 @@ type Upload struct {
 	Encryption Encryption `cbor:"20,keyasint,omitzero"`
 
 	Sums UploadSums `cbor:"30,keyasint,omitzero"`
+
+	// Resumable is set for a HashBin upload, which has no bucket and no key. From Level8 on.
+	Resumable *Resumable `cbor:"22,keyasint,omitempty"`
 }
 
 // UploadSums selects the checksum of a multipart upload's parts, and of the resulting object. The
@@ -169,8 +172,11 @@ func partKey(upload string, number int64) []byte {
 	return uploadPartsPrefix(upload).u64(uint64(number))
 }
 
-// listKey returns the key of the upload's row in the list of its bucket.
+// listKey returns the key of the upload's row in the list of its bucket, or for a resumable upload of its account.
 func (u Upload) listKey() []byte {
+	if u.Resumable != nil {
+		return resumablesPrefix(u.Account, u.Resumable.IsFinished()).str(u.ID)
+	}
 	return key(tableUploadsOf).u64(uint64(u.Number)).str(u.Key).str(u.ID)
 }
 
@@ -183,7 +189,10 @@ func uploadIDFromListKey(k []byte) string { return lastKeyString(k) }
 // partContentRef describes the reference from an upload part to its content. The reference identifies the part by the
 // upload's id and the part's number.
 func (u Upload) partContentRef(p Part) heldContent {
-	return heldContent{kind: refObject, holder: fmt.Sprintf("%c%s.%d", holderPart, u.ID, p.Number), account: u.Account, cid: p.CID, takenDown: p.TakenDown}
+	return heldContent{
+		kind: refObject, holder: fmt.Sprintf("%c%s.%d", holderPart, u.ID, p.Number), account: u.Account, cid: p.CID, takenDown: p.TakenDown,
+		graceless: u.Resumable != nil,
+	}
 }
 
 func (t *tx) putUpload(u Upload) { table.Put(t, uploadKey(u.ID), u) }
@@ -263,7 +272,7 @@ func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
 	}
 	if t.level() >= Level3 {
 		u.By = h.Actor.Key
-		t.countUpload(&u)
+		t.countUpload(&u, len(u.Key)+u.Header.Bytes()+u.Properties.tagBytes()+len(u.Origin), true)
 	}
 	t.requireRoomForItems(b, 1)
 	b.Uploads++
@@ -276,14 +285,14 @@ func (t *tx) beginUpload(h Header, c BeginUpload) Upload {
 }
 
 // countUpload counts a new upload in its account. It refuses the upload if the account has
-// too many unfinished ones, or no room for its name and headers.
-func (t *tx) countUpload(u *Upload) {
+// too many unfinished ones, or no room for the bytes of its name and headers.
+func (t *tx) countUpload(u *Upload, textBytes int, free bool) {
 	a := t.mustGetOwner(u.Account)
 	if a.Free.Uploads >= UploadsMax {
 		refuse(storage.KindForbidden, errcode.TooManyUploads, map[string]any{"limit": int64(UploadsMax)})
 	}
-	u.References = quotaCostOfText(len(u.Key) + u.Header.Bytes() + u.Properties.tagBytes() + len(u.Origin))
-	t.requireWithinQuotas(a, 0, u.References, true)
+	u.References = quotaCostOfText(textBytes)
+	t.requireWithinQuotas(a, 0, u.References, free)
 	a.Free.Uploads++
 	a.Free.References += u.References
 	t.putAccount(a)
@@ -294,7 +303,9 @@ func (t *tx) countUpload(u *Upload) {
 func (t *tx) unlistAndUncountUpload(u *Upload) {
 	if u.References > 0 {
 		a := t.mustGetOwner(u.Account)
-		a.Free.Uploads--
+		if !u.Resumable.IsFinished() {
+			a.Free.Uploads--
+		}
 		a.Free.References -= u.References
 		u.References = 0
 		t.putAccount(a)
@@ -351,6 +362,9 @@ func (t *tx) dropPart(u Upload, number int64) (size int64) {
 	}
 	p.Number = number
 	t.dropContentRef(u.partContentRef(p))
+	if u.Resumable != nil && !p.TakenDown {
+		t.uncountDeletedPiece(p.CID)
+	}
 	t.Del(partKey(u.ID, number))
 	return p.Size()
 }

@@ -62,6 +62,7 @@ const (
 
 func (t *tx) newEpoch(_ Header, c NewEpoch) Epoch {
 	t.checkEpoch(c)
+	t.endUnfinishedResumables()
 	if c.Former != "" {
 		t.resetForms()
 	}

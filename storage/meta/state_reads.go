@@ -331,7 +331,8 @@ func (e Entry) toHistoryEntry(account string) HistoryEntry {
 
 // Blobs returns up to limit stored blobs that are still in use by an unexpired upload, paste or
 // other record. They are sorted by CID, and start after the CID `after` if it is not nil. Content
-// that the operator has blocked is included, because it was paid for and may be unblocked.
+// that the operator has blocked is included, because it was paid for and may be unblocked. The pieces of
+// resumable uploads are not, so backups and standbys omit them.
 func (f *FSM) Blobs(after *storage.CID, limit int, now int64) (blobs []Blob, err error) {
 	from := []byte{tableBlobs}
 	if after != nil {
@@ -340,7 +341,7 @@ func (f *FSM) Blobs(after *storage.CID, limit int, now int64) (blobs []Blob, err
 	err = f.view("Blobs", func(r table.Reader) {
 		table.ScanRange(r, from, []byte{tableBlobs + 1}, func(k, v []byte) bool {
 			cid, rec := cidFromKey(k[1:]), table.Decode[blobRecord](k, v)
-			if cid.Inline() || rec.References == 0 {
+			if cid.Inline() || rec.References == 0 || rec.isPiece() {
 				return true
 			}
 			if rec.isLiveAt(r, cid, now) {

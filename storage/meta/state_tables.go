@@ -102,7 +102,7 @@ const (
 	tableBucketsOf    byte = 0x71 // account, name
 	tableObjects      byte = 0x72 // number of the bucket, key -> Object
 	tableUploads      byte = 0x73 // id -> Upload
-	tableUploadsOf    byte = 0x74 // number of the bucket, key, id; unfinished uploads only
+	tableUploadsOf    byte = 0x74 // number of the bucket, key, id; unfinished uploads only. Also see resumablesPrefix
 	tableParts        byte = 0x75 // upload, number -> Part
 	tableCalls        byte = 0x76 // Call -> callRecord
 	tableExpirySearch byte = 0x77 // time of the next search for expired objects, name of the bucket
