@@ -21,6 +21,8 @@ const graceMax = 24 * time.Hour
 type clusterWorkload struct {
 	*workload.Clients
 	c *Cluster
+
+	retriers *retriers // nil without Chaos.RetriedWrites
 }
 
 // startWorkload starts clients. The argument `spenders` is the number of clients that upload content, extend its

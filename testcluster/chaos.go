@@ -16,6 +16,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"ringbin/api/chaos"
 	"ringbin/cluster"
 	"ringbin/storage"
 	"ringbin/testcluster/internal/history"
@@ -48,6 +49,9 @@ type Chaos struct {
 	Coding bool
 	// Moves adds a client that renames a folder in the dashboard. It needs cluster level 8.
 	Moves bool
+	// RetriedWrites, if above 0, adds clients of the four APIs other than S3, whose link has faults all the time.
+	// RunChaos continues until they have had to retry this many writes. It needs cluster level 8.
+	RetriedWrites int
 	// Workloads are the test's own clients, which run concurrently. Each function performs one operation, and is called
 	// again and again until the last fault is healed. The test fails if a call returns an error, or outlasts its context,
 	// which expires after 90 seconds.
@@ -86,6 +90,9 @@ type Report struct {
 	Coding CodingReport       `json:"coding,omitzero"`
 	// Skipped lists the faults in Chaos.Only that this cluster cannot have.
 	Skipped []string `json:"skipped_faults,omitempty"`
+	// RetriedWrites and Verdict cover the clients of Chaos.RetriedWrites.
+	RetriedWrites int64         `json:"retried_writes,omitempty"`
+	Verdict       chaos.Verdict `json:"verdict,omitzero"`
 }
 
 // Gap is the write outage after the loss of one leader: the longest time without an acknowledged
@@ -133,7 +140,7 @@ func (c *Cluster) RunChaos(o Chaos) Report {
 		coding = run.startCoding(o)
 	}
 	schedule.Shuffle(len(deck), func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
-	for k := 0; k < kinds || w.Elapsed() < o.Time || w.Retried.Load() < int64(o.RetriedLeast) && w.Elapsed() < 2*o.Time; k++ {
+	for k := 0; k < kinds || w.needsMoreFaults(o); k++ {
 		if k > 0 && k%len(deck) == 0 {
 			schedule.Shuffle(len(deck), func(i, j int) { deck[i], deck[j] = deck[j], deck[i] })
 		}
@@ -155,6 +162,13 @@ func (c *Cluster) RunChaos(o Chaos) Report {
 	return rep
 }
 
+// needsMoreFaults reports whether a run is still too short, or has caused too few retries.
+func (w *clusterWorkload) needsMoreFaults(o Chaos) bool {
+	lacksUnknownOutcomes := w.Retried.Load() < int64(o.RetriedLeast) && w.Elapsed() < 2*o.Time
+	lacksRetriedWrites := w.retriers != nil && w.retriers.Retried.Load() < int64(o.RetriedWrites)
+	return w.Elapsed() < o.Time || lacksUnknownOutcomes || lacksRetriedWrites
+}
+
 // startClients starts the built-in clients of a run, and those of the test.
 func (c *Cluster) startClients(o Chaos) *clusterWorkload {
 	c.tb.Helper()
@@ -170,6 +184,9 @@ func (c *Cluster) startClients(o Chaos) *clusterWorkload {
 	}
 	if o.Moves {
 		w.AddMover()
+	}
+	if o.RetriedWrites > 0 {
+		w.startRetriers(o)
 	}
 	for i, step := range o.Workloads {
 		name := fmt.Sprintf("Chaos.Workloads[%d]", i)
@@ -373,6 +390,9 @@ func (c *Cluster) checkRun(w *clusterWorkload, o Chaos, rep *Report) {
 	if rep.Retried < int64(o.RetriedLeast) {
 		c.tb.Errorf("%d operations with an unknown outcome were retried elsewhere, want %d: the run proves nothing about them", rep.Retried, o.RetriedLeast)
 	}
+	if w.retriers != nil {
+		w.checkRetriers(rep)
+	}
 	if o.RefillBytes > 0 {
 		c.measureRecoveryAfterWipe(o, rep)
 	}
@@ -506,6 +526,10 @@ func (rep Report) Print(to io.Writer) {
 	line("ledger entries joined with the journal", rep.Audit.Entries)
 	line("double charges, lost charges", fmt.Sprintf("%d, %d", rep.Audit.DoubleCharges, rep.Audit.LostCharges))
 	line("unknown outcomes, retried elsewhere", fmt.Sprintf("%d, %d", rep.Unknown, rep.Retried))
+	if v := rep.Verdict; v.Acknowledged > 0 {
+		line("writes over a breaking link, retried", fmt.Sprintf("%d, %d", v.Acknowledged, rep.RetriedWrites))
+		line("of those lost, duplicated, charged wrongly", fmt.Sprintf("%d, %d, %d", len(v.Lost), len(v.Duplicates), len(v.WrongCharges)))
+	}
 	line("pastes burned, got by nobody, by more than one", fmt.Sprintf("%d, %d, %d", rep.Burned, rep.Unread, rep.ReadMore))
 	line("operations in the history, of objects", fmt.Sprintf("%d, %d", rep.History.Operations, rep.History.Objects))
 	line("strong reads checked, violations, undecided", fmt.Sprintf("%d, %d, %d", rep.History.Reads, len(rep.History.Violations), rep.History.Undecided))

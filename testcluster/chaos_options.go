@@ -12,7 +12,8 @@ const defaultSpenders = 2
 func (c *Cluster) completeOptions(o Chaos) Chaos {
 	c.tb.Helper()
 	nodes := len(c.members())
-	c.require(o.Time >= 0 && o.Kinds >= 0 && o.Spenders >= 0, "Chaos.Time, Chaos.Kinds and Chaos.Spenders must not be negative")
+	c.require(o.Time >= 0 && o.Kinds >= 0 && o.Spenders >= 0 && o.RetriedWrites >= 0,
+		"Chaos.Time, Chaos.Kinds, Chaos.Spenders and Chaos.RetriedWrites must not be negative")
 	c.require(!o.Coding || nodes >= 3, "Chaos.Coding needs at least 3 nodes, and the cluster has %d", nodes)
 	c.require(o.RefillBytes <= 0 || nodes >= 2, "Chaos.RefillBytes needs at least 2 nodes, and the cluster has %d", nodes)
 	for i, step := range o.Workloads {

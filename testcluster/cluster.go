@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ringbin/api"
+	"ringbin/api/chaos"
 	"ringbin/cluster"
 	"ringbin/node"
 	"ringbin/storage"
@@ -73,6 +74,9 @@ type Cluster struct {
 	faults      *faultLog
 	chaosSeed   uint64 // of the latest run with faults
 
+	relay         *chaos.Relay                // between the clients and all nodes
+	breakingRelay atomic.Pointer[chaos.Relay] // before that, for the clients of Chaos.RetriedWrites
+
 	// raftMultiplier also applies to nodes that are added later, because a node with shorter timeouts than its
 	// leader would miss heartbeats.
 	raftMultiplier int
@@ -113,6 +117,7 @@ func Start(tb testing.TB, n int, opts Options) *Cluster {
 	}
 	c.clients = client.New(tb, c, c.secret)
 	c.environment = newEnvironment(tb, c.dir)
+	c.relay = chaos.NewRelay(c.environment.randomSeed(), nil)
 	c.faulted.Store(opts.Disks || c.Sim() != nil) // simulated disks exist for their faults
 	if c.log == nil {
 		c.log = logFile(tb)
@@ -254,10 +259,10 @@ func (c *Cluster) prepareMachine(i int) node.Config {
 // It also makes checkpoints frequent.
 const memoryJournalBytes = 64 << 10
 
-// newHandlers returns production's handlers, through which the journal sees the requests of the test's own clients.
+// newHandlers returns production's handlers behind the relays. The journal sees the requests of the test's own clients.
 func (c *Cluster) newHandlers(s *node.Service) node.Handlers {
 	h := api.New(s)
-	h.Public = c.clients.Journal.WatchOtherClients(h.Public)
+	h.Public = c.behindRelays(s.Closing(), c.clients.Journal.WatchOtherClients(h.Public))
 	h.Admin = c.clients.Journal.WatchOtherClients(h.Admin)
 	return h
 }

@@ -204,7 +204,7 @@ var Faults = slices.Concat([]Fault{
 		return func() {}
 	}},
 	{Name: "slow clients", do: func(f *faultSite) func() { return f.startSlowClients() }},
-}, driveFaults, partialFaults)
+}, driveFaults, partialFaults, clientLinkFaults())
 
 func (f *faultSite) restart() { f.c.Restart(f.i) }
 

@@ -21,9 +21,10 @@ func (c *Cluster) Isolate(i int) {
 	c.cutAllLinks("Isolate", i, links.Cuts{Streams: true, Gossip: true})
 }
 
-// Heal ends every cut, every partial failure and every effect of [Cluster.SetLinkFaults].
+// Heal ends every cut, every partial failure, every fault on the clients' link and every effect of [Cluster.SetLinkFaults].
 func (c *Cluster) Heal() {
 	c.faults.addCall("Heal()")
+	c.relay.Heal()
 	c.environment.network().HealImpairments()
 	for i := range c.nodes {
 		for j := range c.nodes {

@@ -4,6 +4,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -77,6 +78,8 @@ type Client struct {
 	// HangUp, if above 0, makes the client cancel a request this long after it has sent the last
 	// byte. The outcome is then unknown.
 	HangUp time.Duration
+	// Link selects the faults between the client and its node; "": LinkSound.
+	Link Link
 	// NoRedirects makes the client return a redirect instead of following it.
 	NoRedirects bool
 	// Transport sends the requests. It opens a connection for each of them, unless
@@ -133,7 +136,7 @@ func (cl *Client) Do(method, path string, header map[string]string, body io.Read
 		req.Header.Set("X-Amz-Content-Sha256", "UNSIGNED-PAYLOAD") // as clients over HTTPS do
 		req = signer.SignV4(*req, cl.KeyID, cl.Key, "", s3.Region)
 	}
-	req.Header.Set(BuiltInHeader, "1")
+	req.Header.Set(BuiltInHeader, string(cmp.Or(cl.Link, LinkSound)))
 	sender := &http.Client{Transport: cl.Transport}
 	if cl.NoRedirects {
 		sender.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }

@@ -3,41 +3,22 @@ package client
 import (
 	"fmt"
 	"net/http"
-	"net/url"
-	"slices"
+
+	"ringbin/api/chaos"
 )
 
-// Entry is one ledger entry, as an account's history shows it.
-type Entry struct {
-	ID     string
-	Type   string
-	Amount int64  `json:"amount_cents"`
-	After  int64  `json:"balance_after_cents"`
-	CID    string `json:"cid"`
-}
-
 // FetchLedger returns all ledger entries of a client's account, the oldest first.
-func (cl *Client) FetchLedger() ([]Entry, error) {
-	var all []Entry
-	for cursor := ""; ; {
-		a, err := cl.Do(http.MethodGet, "/api/balance/history?limit=100&cursor="+url.QueryEscape(cursor), nil, nil)
+func (cl *Client) FetchLedger() ([]chaos.Entry, error) {
+	return chaos.ReadLedger(func(path string, into *chaos.LedgerPage) error {
+		a, err := cl.Do(http.MethodGet, path, nil, nil)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		var page struct {
-			Entries []Entry
-			Next    *string `json:"next_cursor"`
+		if err := a.JSON(into); err != nil || a.Status != http.StatusOK {
+			return fmt.Errorf("history: %d %s", a.Status, a.Body)
 		}
-		if err := a.JSON(&page); err != nil || a.Status != http.StatusOK {
-			return nil, fmt.Errorf("history: %d %s", a.Status, a.Body)
-		}
-		all = append(all, page.Entries...)
-		if page.Next == nil {
-			slices.Reverse(all)
-			return all, nil
-		}
-		cursor = *page.Next
-	}
+		return nil
+	})
 }
 
 // JournalledBalance returns the balance of a client's account without the effects of requests that the journal does
@@ -62,7 +43,7 @@ func (j *Journal) hasOthers(key string) bool {
 }
 
 // movedByOthers returns the cents that other requests have added to an account, less those that they have spent.
-func (j *Journal) movedByOthers(key string, entries []Entry) (cents int64) {
+func (j *Journal) movedByOthers(key string, entries []chaos.Entry) (cents int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	a := j.accounts[key]
@@ -76,7 +57,7 @@ func (j *Journal) movedByOthers(key string, entries []Entry) (cents int64) {
 	}
 	unnamed := a.others.unnamed
 	for _, e := range entries {
-		isUpload := e.Type == "upload_payment"
+		isUpload := e.Type == chaos.UploadPayment
 		if _, journalled := overpaid[e.CID]; journalled && isUpload {
 			overpaid[e.CID] -= e.Amount
 			continue

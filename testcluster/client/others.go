@@ -11,6 +11,28 @@ import (
 // BuiltInHeader marks the requests of the built-in clients.
 const BuiltInHeader = "X-Testcluster-Client"
 
+// Link selects the faults that a request can suffer on its way to a node. It is the value of [BuiltInHeader].
+type Link string
+
+// The links of clients.
+const (
+	LinkSound    Link = "sound"    // none, for the requests that prepare and check a test
+	LinkExposed  Link = "exposed"  // those of a run's schedule, as for the test's own clients
+	LinkBreaking Link = "breaking" // also faults that last for the whole run
+)
+
+// LinkOf returns the link of a request.
+func LinkOf(r *http.Request) Link {
+	switch link := Link(r.Header.Get(BuiltInHeader)); link {
+	case "":
+		return LinkExposed
+	case LinkExposed, LinkBreaking:
+		return link
+	case LinkSound:
+	}
+	return LinkSound
+}
+
 // otherRequests sums up the requests that may have moved an account's money, other than the journal's uploads.
 // Without any, the journal must explain every cent.
 type otherRequests struct {

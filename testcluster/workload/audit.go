@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"ringbin/api/chaos"
 	"ringbin/storage"
 	"ringbin/testcluster/client"
 	"ringbin/testcluster/testenv"
@@ -170,7 +171,7 @@ func retryUntilSuccess(ask func() error) error {
 }
 
 // entryOf maps an operation's name in the clients' journal to the type of the ledger entry that it creates.
-var entryOf = map[string]string{"upload": "upload_payment", "extend": "cid_extension", "deposit": "deposit"}
+var entryOf = map[string]string{"upload": chaos.UploadPayment, "extend": chaos.Extension}
 
 // CheckLedger compares the ledger with the journal (invariants I5-I8). Each acknowledged operation
 // that cost something must have exactly one entry. An operation whose outcome the client never
@@ -184,12 +185,12 @@ func (a *Auditor) CheckLedger() {
 	}
 	abandoned := a.w.Abandoned()
 	for id, key := range a.w.Accounts() {
-		var first []client.Entry
+		var first []chaos.Entry
 		for i := range a.w.nodes.Len() {
 			if !a.w.nodes.Up(i) {
 				continue
 			}
-			var entries []client.Entry
+			var entries []chaos.Entry
 			err := retryUntilSuccess(func() (err error) { entries, err = a.w.factory.Client(i, key).FetchLedger(); return err })
 			switch {
 			case err != nil:
@@ -204,61 +205,50 @@ func (a *Auditor) CheckLedger() {
 	}
 }
 
-// bill is the map key for counting ledger entries: the entry's type and the CID that was paid for.
-type bill struct{ kind, cid string }
-
 // matchLedgerToJournal compares one account's ledger entries with the operations that its client recorded.
-func (a *Auditor) matchLedgerToJournal(id string, entries []client.Entry, lines []client.Acknowledged, abandoned []Attempt) {
+func (a *Auditor) matchLedgerToJournal(id string, entries []chaos.Entry, lines []client.Acknowledged, abandoned []Attempt) {
 	a.w.tb.Helper()
 	a.Entries += len(entries)
-	paid, deposits := map[bill]int{}, map[string]int64{}
+	deposits := map[string]int64{}
 	balance := int64(0)
 	for i, e := range entries {
 		balance += e.Amount
 		if e.After != balance || balance < 0 {
 			a.w.tb.Errorf("I5, I6: account %s: entry %d, %s, leaves %d, and they add up to %d", id, i, e.ID, e.After, balance)
 		}
-		if e.Type == "deposit" || e.Type == "deposit_reversal" {
+		if e.IsDeposit() {
 			deposits[e.ID] = e.Amount
-			continue
 		}
-		paid[bill{e.Type, e.CID}]++
 	}
-	owed, open := map[bill]int{}, map[bill]int{}
+
+	var owed, open []chaos.Charge
 	depositsOpen := 1 // the opening balance
 	for _, g := range abandoned {
 		if g.What == "deposit" {
 			depositsOpen++
 			continue
 		}
-		open[bill{entryOf[g.What], g.CID.String()}]++
+		open = append(open, chaos.Charge{Type: entryOf[g.What], CID: g.CID.String()})
 	}
 	for _, l := range lines {
-		switch {
-		case l.What == "deposit":
-			if deposits[l.Entry] != l.Cents {
-				a.LostCharges++
-				a.w.tb.Errorf("I8: account %s: deposit %s of %d cents is in the ledger with %d", id, l.Idem, l.Cents, deposits[l.Entry])
-			}
-			delete(deposits, l.Entry)
-		case l.Cents > 0:
-			owed[bill{entryOf[l.What], l.CID.String()}]++
+		if l.What != "deposit" {
+			owed = append(owed, chaos.Charge{Type: entryOf[l.What], CID: l.CID.String(), Cents: l.Cents})
+			continue
 		}
+		if deposits[l.Entry] != l.Cents {
+			a.LostCharges++
+			a.w.tb.Errorf("I8: account %s: deposit %s of %d cents is in the ledger with %d", id, l.Idem, l.Cents, deposits[l.Entry])
+		}
+		delete(deposits, l.Entry)
 	}
+
 	if len(deposits) > depositsOpen {
 		a.DoubleCharges += len(deposits) - depositsOpen
 		a.w.tb.Errorf("I8: account %s: %d deposits or reversals that nobody made", id, len(deposits)-depositsOpen)
 	}
-	for b, n := range paid {
-		if maximum := owed[b] + open[b]; n > maximum {
-			a.DoubleCharges += n - maximum
-			a.w.tb.Errorf("I7, I8: account %s: %d times %s for %s, and %d acknowledged", id, n, b.kind, b.cid, owed[b])
-		}
-	}
-	for b, n := range owed {
-		if paid[b] < n {
-			a.LostCharges += n - paid[b]
-			a.w.tb.Errorf("I7: account %s: %d times %s for %s, and %d acknowledged", id, paid[b], b.kind, b.cid, n)
-		}
+	for _, b := range chaos.WrongBills(entries, owed, open) {
+		a.DoubleCharges += b.Excess()
+		a.LostCharges += b.Missing()
+		a.w.tb.Errorf("I7, I8: account %s: %s", id, b)
 	}
 }

@@ -3,6 +3,7 @@ package workload
 import (
 	"bytes"
 	"crypto/md5"
+	"crypto/rand"
 	"encoding/base64"
 	"encoding/hex"
 	"fmt"
@@ -94,7 +95,7 @@ type owner struct {
 // createReadAndRetire creates an item, reads a random one, and retires the oldest ones.
 func (o *owner) createReadAndRetire() error {
 	if o.me == nil {
-		// Most of these APIs have no Idempotency-Key, so a retry leaves a second item that the client does not know.
+		// Below cluster level 8, most of these APIs have no Idempotency-Key, so a retry leaves a second item that the client does not know.
 		o.patient = true
 		if err := o.newAccount(); err != nil {
 			return err
@@ -174,6 +175,9 @@ type created struct {
 // postJSON sends a JSON body with the owner's key until a node answers, and requires success.
 func (o *owner) postJSON(method, path, body string) (made created, err error) {
 	header := map[string]string{"Content-Type": "application/json", "X-Master-Key": o.apiKey, "X-Bin-Versioning": "true"}
+	if !o.patient {
+		header["Idempotency-Key"] = rand.Text()
+	}
 	a, i, err := o.retryUntilFinal(o.apiKey, func(c *client.Client) (client.Answer, error) {
 		return c.Do(method, path, header, strings.NewReader(body))
 	})

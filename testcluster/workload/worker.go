@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"ringbin/api/chaos"
 	"ringbin/storage"
 	"ringbin/testcluster/client"
 	"ringbin/testcluster/internal/history"
@@ -26,7 +27,9 @@ type worker struct {
 	me *customer // the account in use
 
 	key     keyState // used only by stepKeyLifecycle
-	patient bool     // the client never hangs up on purpose
+	patient bool     // the client never hangs up on purpose, and no fault hits its link
+	breaks  bool     // its link has faults during the whole run
+	resent  int64    // requests that it had to send more than once
 	late    bool     // an earlier try of the last request got no answer, and may still take effect
 }
 
@@ -66,13 +69,14 @@ var ErrNoResponse = errors.New("nobody answered")
 func (cl *worker) retryUntilFinal(key string, ask func(c *client.Client) (client.Answer, error)) (client.Answer, int, error) {
 	unsure := -1 // the last node that left the outcome unknown
 	until := time.Now().Add(testenv.Scale(giveUpAfter))
+	hasFailed := false
 	for try := 0; time.Now().Before(until); try++ {
 		i := cl.r.IntN(cl.w.nodes.Len())
 		if !cl.w.nodes.Up(i) && (try < cl.w.nodes.Len() || cl.w.skipsDown) {
 			continue // load balancers usually skip nodes that are down, too
 		}
 		c := cl.w.factory.Client(i, key)
-		c.Patience = patience
+		c.Patience, c.Link = patience, cl.link()
 		if try == 0 && !cl.patient && cl.r.Float64() < hangUpShare {
 			c.HangUp = randomDuration(cl.r, hangUpMax) + 1
 		}
@@ -84,6 +88,10 @@ func (cl *worker) retryUntilFinal(key string, ask func(c *client.Client) (client
 			cl.late = unsure >= 0
 			return a, i, nil
 		}
+		if !hasFailed {
+			hasFailed = true
+			cl.resent++
+		}
 		cl.w.logFailure(cl.id, i, a, err)
 		if err != nil && !wasNeverSent(err) || err == nil && a.Header.Get("X-Outcome") == "unknown" {
 			unsure = i
@@ -94,17 +102,22 @@ func (cl *worker) retryUntilFinal(key string, ask func(c *client.Client) (client
 	return client.Answer{}, -1, ErrNoResponse
 }
 
+func (cl *worker) link() client.Link {
+	switch {
+	case cl.breaks:
+		return client.LinkBreaking
+	case cl.patient:
+		return client.LinkSound
+	}
+	return client.LinkExposed
+}
+
 // randomDuration returns a random duration below d.
 func randomDuration(r *rand.Rand, d time.Duration) time.Duration {
 	return time.Duration(r.Int64N(int64(d)))
 }
 
-// isFinalResponse reports whether an answer decides the request. Three kinds of answers do not: 5xx, 429,
-// and a 409 because another node still handles a try with the same Idempotency-Key.
-func isFinalResponse(a client.Answer) bool {
-	busy := a.Status == http.StatusConflict && bytes.Contains(a.Body, []byte("in_progress"))
-	return a.Status < http.StatusInternalServerError && !busy && a.Status != http.StatusTooManyRequests
-}
+func isFinalResponse(a client.Answer) bool { return chaos.IsFinal(a.Status, a.Body) }
 
 func wasNeverSent(err error) bool {
 	op, ok := errors.AsType[*net.OpError](err)
