@@ -16,6 +16,7 @@ import (
 	"ringbin/node/httpserver"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
+	"ringbin/storage/timing"
 )
 
 // Limits of the requests that a node handles at a time. The node refuses further requests before it
@@ -52,6 +53,11 @@ type front struct {
 	linger  *web.Linger
 	onPanic func(value any, stack []byte)
 
+	// nodeID is the value of X-Node, which all responses share. A node's name would reveal its host name to every visitor.
+	nodeID []string
+	// memberName returns the name by which the operator knows a node.
+	memberName func(storage.NodeID) string
+
 	plainHTTP bool
 }
 
@@ -59,7 +65,7 @@ func newFront(s *node.Service, next http.Handler, render web.ErrorFunc) *front {
 	return &front{
 		next: next, render: render, logger: httpserver.SanitizingLogger(s.Logger()), numbers: newRequestMetrics(s.Metrics()), slots: make(chan struct{}, requestsMax),
 		linger: web.NewLinger(s.Closing()), onPanic: s.Recovered, audit: newAuditLines(s), history: &history{s: s, bulk: map[string]time.Time{}},
-		plainHTTP: s.Config().PlainHTTP, awaitFloor: floorGate(s),
+		plainHTTP: s.Config().PlainHTTP, awaitFloor: floorGate(s), nodeID: []string{string(s.NodeID())}, memberName: s.MemberName,
 	}
 }
 
@@ -78,9 +84,11 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	id := requestID(r.Header.Get("X-Request-Id"))
 	h := w.Header()
 	h["X-Request-Id"] = []string{id}
+	h["X-Node"] = f.nodeID
 	h["X-Content-Type-Options"] = noSniff
 	ctx, rec := web.WithRecord(r.Context())
 	ctx, _ = audit.WithTrail(ctx, f.audit != nil)
+	ctx, _ = timing.WithWaits(ctx)
 	rec.PlainHTTP = f.plainHTTP
 	rec.Crowded = httpserver.AreConnectionsScarce(ctx)
 	r = r.WithContext(ctx) // a copy, which web.EnforceMinRate requires

@@ -21,6 +21,7 @@ import (
 	"ringbin/storage/access"
 	"ringbin/storage/audited"
 	"ringbin/storage/meta"
+	"ringbin/storage/timing"
 )
 
 // RequestLine is the slog message of each entry in the access log.
@@ -41,10 +42,11 @@ func (f *front) logRequest(r *http.Request, rec *web.Record, sent *web.Response,
 		return
 	}
 	who := trail.Identity()
-	attrs := append(make([]slog.Attr, 0, 13),
+	attrs := append(make([]slog.Attr, 0, 18),
 		slog.String("id", id), slog.String("method", r.Method), slog.String("dialect", rec.Dialect), slog.String("route", rec.Route),
 		slog.Int("status", sent.Status()), slog.Int64("bytes", sent.BytesWritten()), slog.Duration("took", took),
 	)
+	attrs = f.appendWaits(attrs, timing.From(r.Context()))
 	for _, field := range [...][2]string{
 		{"path", pathForLog(rec)},
 		{"err", errorForLog(rec, sent.Status())},
@@ -61,6 +63,34 @@ func (f *front) logRequest(r *http.Request, rec *web.Record, sent *web.Response,
 	if isAudited {
 		f.audit.write(r, attrs, trail, access.DecisionOf(rec.Err))
 	}
+}
+
+// loggedWaitMin is the shortest phase that a log line shows. It keeps the lines of fast requests short.
+const loggedWaitMin = time.Millisecond
+
+// loggedPhases has the log's field for each phase of a request.
+var loggedPhases = [...]struct {
+	phase timing.Phase
+	key   string
+}{{timing.Body, "body"}, {timing.Replicas, "replicas"}, {timing.CatchUp, "catch_up"}, {timing.Commit, "commit"}}
+
+// appendWaits appends the fields that explain where a request's time went.
+func (f *front) appendWaits(attrs []slog.Attr, waits *timing.Waits) []slog.Attr {
+	for _, p := range loggedPhases {
+		waited := waits.Total(p.phase)
+		if waited < loggedWaitMin {
+			continue
+		}
+		attrs = append(attrs, slog.Duration(p.key, waited))
+
+		if p.phase != timing.Replicas {
+			continue
+		}
+		if slowest := waits.SlowestReplica(); slowest != "" {
+			attrs = append(attrs, slog.String("slowest_replica", f.memberName(slowest)))
+		}
+	}
+	return attrs
 }
 
 // pathForLog returns a request's path without the ids that would give away content.

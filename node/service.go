@@ -118,6 +118,12 @@ func (s *Service) S3PortURL(site string) string {
 // NodeID returns the id of this node.
 func (s *Service) NodeID() storage.NodeID { return s.n.view.SelfID() }
 
+// MemberName returns the name of a member, or its id if it has none.
+func (s *Service) MemberName(id storage.NodeID) string {
+	member, _ := s.n.fsm.Node(id)
+	return cmp.Or(member.Name, string(id))
+}
+
 // Logger returns the logger for the code that serves this node.
 func (s *Service) Logger() *slog.Logger { return s.logger }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"ringbin/storage"
+	"ringbin/storage/timing"
 )
 
 // Limits for slow clients. A transfer has no overall timeout, but it must make progress. Its deadline starts at
@@ -52,6 +53,7 @@ func (p *pace) sendBufferDelay(now time.Time) time.Duration {
 type Body struct {
 	body    io.ReadCloser
 	ctl     *http.ResponseController
+	waits   *timing.Waits
 	pace    pace
 	read    atomic.Int64 // bytes
 	done    atomic.Bool  // read to its end, or broken
@@ -68,6 +70,7 @@ type Response struct {
 	http.ResponseWriter
 	ctl    *http.ResponseController
 	record *Record
+	waits  *timing.Waits
 	hungUp func() bool // reports whether the client has closed the request
 	body   *Body       // the request's; nil for none
 	pace   pace
@@ -80,12 +83,13 @@ type Response struct {
 // r.Body, so r must be a copy of net/http's request. The original must keep its body, because net/http checks
 // that body's type to see whether the client still waits for 100-continue.
 func EnforceMinRate(w http.ResponseWriter, r *http.Request) *Response {
-	t := &Response{ResponseWriter: w, ctl: http.NewResponseController(w), record: RecordOf(r)}
+	t := &Response{ResponseWriter: w, ctl: http.NewResponseController(w), record: RecordOf(r), waits: timing.From(r.Context())}
 	// A node that stops cancels its requests too, but with a cause of its own.
 	t.hungUp = func() bool { return context.Cause(r.Context()) == context.Canceled } //nolint:errorlint // a cause may wrap it
 	if r.Body != nil && r.Body != http.NoBody {
 		t.body = &Body{
 			body: r.Body, ctl: t.ctl, start: time.Now(), proto: r.ProtoMajor, length: r.ContentLength, closes: r.Close, expects: expectsContinue(r),
+			waits: t.waits,
 		}
 		r.Body = t.body
 		_ = t.ctl.SetReadDeadline(time.Now().Add(rateGrace)) // if deadlines are not supported, reads don't block either
@@ -95,8 +99,10 @@ func EnforceMinRate(w http.ResponseWriter, r *http.Request) *Response {
 
 // Read reads from the body. It fails if the client was too slow.
 func (b *Body) Read(p []byte) (int, error) {
-	_ = b.ctl.SetReadDeadline(b.pace.deadline(time.Now()))
+	now := time.Now()
+	_ = b.ctl.SetReadDeadline(b.pace.deadline(now))
 	n, err := b.body.Read(p)
+	b.waits.Record(timing.Body, now)
 	b.pace.bytes += int64(n)
 	b.read.Add(int64(n))
 	if err != nil {
@@ -199,6 +205,7 @@ func (w *Response) Write(p []byte) (int, error) {
 	deadline := w.pace.deadline(now)
 	_ = w.ctl.SetWriteDeadline(deadline.Add(w.pace.sendBufferDelay(now) + time.Duration(len(p)/rateMin)*time.Second))
 	n, err := w.ResponseWriter.Write(p)
+	w.waits.Record(timing.Body, now)
 	w.pace.bytes += int64(n)
 	return n, err
 }

@@ -10,6 +10,7 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/gather"
 	"ringbin/storage/progress"
+	"ringbin/storage/timing"
 )
 
 // Limits and times of bundles. A bundle is several small blobs that are sent to one owner in one call.
@@ -43,8 +44,10 @@ func (r *Replicator) putBundled(ctx context.Context, p *put, body io.Reader) ([]
 		parcels[i] = parcel{ctx: sendCtx, blob: blob, send: s} // a bundle serves many requests, each with its own context
 	}
 
+	began := time.Now()
 	group, done := r.bundles.gate.Join(parcels)
 	defer done()
+	timing.From(ctx).Record(timing.Replicas, began)
 	r.bundles.enqueue(group...)
 	return r.awaitPutResult(ctx, sendCtx, stop, p, nil)
 }

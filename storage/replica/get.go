@@ -11,6 +11,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/blob"
+	"ringbin/storage/timing"
 )
 
 // Timeouts after which a read moves on from one holder of a copy to the next.
@@ -70,6 +71,7 @@ func (g *get) open(offset, length int64) (storage.PieceReader, error) {
 		return nil, err
 	}
 	g.offset, g.end = offset, end
+	g.waits = timing.From(g.ctx)
 	g.Pieces = storage.NewPieces(g.nextPiece)
 	if offset == end {
 		return g, nil
@@ -127,6 +129,7 @@ type get struct {
 	rechecked bool             // this node has hashed its quarantined file again
 	from      storage.NodeID   // "": no node was asked yet
 	reader    storage.PieceReader
+	waits     *timing.Waits
 	errs      []error
 
 	sample    rateSample
@@ -178,7 +181,9 @@ func (g *get) openNextSource(why error) error {
 		if g.ctx.Err() != nil {
 			return fmt.Errorf("replica.Open: %w", context.Cause(g.ctx))
 		}
+		began := time.Now()
 		reader, err := g.openOnNode(g.from)
+		g.waits.RecordReplica(g.from, began)
 		if err == nil {
 			g.reader = reader
 			g.sample, g.wasSlow = rateSample{}, g.from != g.r.o.Owner.id && g.r.late.isSlowSource(g.from)
@@ -344,6 +349,7 @@ func (g *get) nextPiece() ([]byte, error) {
 		}
 		began := time.Now()
 		piece, err := g.reader.Next()
+		g.waits.RecordReplica(g.from, began)
 		if err == nil {
 			piece = piece[:min(int64(len(piece)), g.end-g.offset)]
 			g.offset += int64(len(piece))

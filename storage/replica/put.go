@@ -13,6 +13,7 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 	"ringbin/storage/progress"
+	"ringbin/storage/timing"
 )
 
 // Limits and times of a put. W is the write quorum: the number of copies that a put waits for.
@@ -97,7 +98,9 @@ func (r *Replicator) detachedContext(ctx context.Context) (context.Context, cont
 func (r *Replicator) awaitPutResult(
 	ctx, sendCtx context.Context, stop context.CancelCauseFunc, p *put, feedErr error,
 ) ([]storage.Receipt, error) {
+	began := time.Now()
 	receipts, err := p.awaitQuorum(ctx, feedErr)
+	timing.From(ctx).RecordReplica(p.awaitedOwner(), began)
 	if err != nil {
 		stop(err)
 		p.abort(err)
@@ -135,6 +138,7 @@ type put struct {
 	done   chan *send // receives each send when it has a result
 	got    map[storage.NodeID]storage.Receipt
 	failed map[storage.NodeID]error
+	latest storage.NodeID // the owner whose result arrived last
 
 	quorum quorumRule
 	late   *lateOwners
@@ -254,6 +258,7 @@ func (p *put) enqueuePiece(ctx context.Context, s *send, piece *storage.Piece, b
 
 	waited := time.Now()
 	defer func() { s.pace.addHeldUp(time.Since(waited)) }()
+	defer timing.From(ctx).RecordReplica(s.to, waited)
 	check := time.NewTicker(paceCheckEvery)
 	defer check.Stop()
 	for p.dropIfTooSlow(s, 0, began); !s.isDropped(); {
@@ -310,6 +315,7 @@ func (p *put) collectResults() {
 }
 
 func (p *put) recordResult(s *send) {
+	p.latest = s.to
 	if s.err != nil {
 		p.failed[s.to] = s.err
 		s.abort(s.err)
@@ -382,6 +388,20 @@ func (p *put) awaitQuorum(ctx context.Context, feedErr error) ([]storage.Receipt
 			return nil, context.Cause(ctx)
 		}
 	}
+}
+
+// awaitedOwner returns the owner that has kept awaitQuorum waiting: the one whose result decided the put, or else one
+// without a result.
+func (p *put) awaitedOwner() storage.NodeID {
+	if p.hasQuorum() || !p.isQuorumPossible() {
+		return p.latest
+	}
+	for _, s := range p.sends {
+		if _, confirmed := p.got[s.to]; !confirmed && p.failed[s.to] == nil {
+			return s.to
+		}
+	}
+	return p.latest
 }
 
 // idleTime returns for how long, since start, no owner without a result has made progress.

@@ -15,6 +15,7 @@ import (
 	"ringbin/node/internal/propose"
 	"ringbin/node/service/state"
 	"ringbin/storage"
+	"ringbin/storage/timing"
 )
 
 // readIndexTimeout is the timeout of one request for the read index: the index of the
@@ -65,6 +66,8 @@ func (b *ReadBarrier) recordCaughtUp(at time.Time) { b.caughtUp.Store(&at) }
 // called (invariant I4). Without a leader it returns KindUnavailable, no_leader.
 func (b *ReadBarrier) CatchUp(ctx context.Context) error {
 	const op = "consensus.CatchUp"
+	defer timing.From(ctx).Record(timing.CatchUp, time.Now())
+
 	ctx, cancel := context.WithTimeout(ctx, CatchUpTimeout)
 	defer cancel()
 	for {

@@ -10,6 +10,7 @@ import (
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
+	"ringbin/storage/timing"
 )
 
 const (
@@ -54,6 +55,8 @@ func NewWithdrawals(
 
 // Propose implements state.Log.
 func (w *Withdrawals) Propose(ctx context.Context, h meta.Header, c meta.Command) (meta.Result, error) {
+	defer timing.From(ctx).Record(timing.Commit, time.Now()) // every command of a request passes here
+
 	result, err := w.Log.Propose(ctx, h, c)
 	if err == nil && result.Err == nil && meta.Withdraws(c, result) {
 		w.announce(w.reads.view.FSM.AppliedIndex())
