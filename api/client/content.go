@@ -52,9 +52,11 @@ func (c *Client) Put(ctx context.Context, content io.ReaderAt, days int) (storag
 }
 
 // Get writes the content with the given CID to w, and returns [ErrCorrupt] if it does not match the
-// CID. The content is streamed, so after any error the caller must discard what w has received.
+// CID. If the download breaks off or stalls, it continues on the next node. The content is streamed, so after
+// any error the caller must discard what w has received.
 func (c *Client) Get(ctx context.Context, cid storage.CID, w io.Writer) error {
-	resp, err := c.Do(ctx, Request{Method: http.MethodGet, Path: "/" + cid.String()})
+	r := Request{Method: http.MethodGet, Path: "/" + cid.String()}
+	resp, err := c.Download(ctx, Download{Request: r, Verified: true, Size: cid.Size()})
 	if err != nil {
 		return fmt.Errorf("download %s: %w", cid, err)
 	}

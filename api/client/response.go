@@ -16,6 +16,9 @@ const (
 	uploadRateMin = 10 << 10 // bytes per second; a node drops a slower client
 )
 
+// readWithinMin exceeds the time for which a node without a leader waits before it refuses a read.
+const readWithinMin = 6 * time.Second
+
 var errNoResponse = fmt.Errorf("timeout awaiting response headers: %w", context.DeadlineExceeded)
 
 // watchResponse returns a request that fails if its response is overdue, given that the node has to store size bytes.
@@ -29,7 +32,7 @@ func (c *Client) watchResponse(req *http.Request, size int64, onAlive func()) (w
 	wg.Go(func() {
 		select {
 		case <-written:
-			if !c.awaitResponse(waiting, size, onAlive) {
+			if !c.awaitResponse(waiting, c.responseLimit(req.Method), size, onAlive) {
 				fail(errNoResponse)
 			}
 		case <-waiting.Done():
@@ -42,15 +45,23 @@ func (c *Client) watchResponse(req *http.Request, size int64, onAlive func()) (w
 	}
 }
 
-// awaitResponse returns true when ctx is done, or false after responseWithin. While a body of the given size may be
+// responseLimit returns how long a node may take to respond. A read leaves half of a short timeout to the other nodes.
+func (c *Client) responseLimit(method string) time.Duration {
+	if method != http.MethodGet || c.Nodes() == 1 {
+		return responseWithin
+	}
+	return min(responseWithin, max(c.Timeout/2, readWithinMin))
+}
+
+// awaitResponse returns true when ctx is done, or false after the time `within`. While a body of the given size may be
 // on its way, each sign that the node is alive restarts that time and calls onAlive.
-func (c *Client) awaitResponse(ctx context.Context, size int64, onAlive func()) bool {
+func (c *Client) awaitResponse(ctx context.Context, within time.Duration, size int64, onAlive func()) bool {
 	written, alive := time.Now(), time.Now()
-	for time.Since(alive) < responseWithin {
+	for time.Since(alive) < within {
 		select {
 		case <-ctx.Done():
 			return true
-		case <-time.After(probeEvery):
+		case <-time.After(min(probeEvery, within-time.Since(alive))):
 		}
 		if time.Since(written).Seconds() < float64(size/uploadRateMin) && c.isAlive(ctx) {
 			alive = time.Now()

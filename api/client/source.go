@@ -18,14 +18,13 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
-	"ringbin/storage/progress"
 )
 
 const (
 	// blobTimeout is how long a Source tries to fetch one blob, so that blobs that no node can read do not delay the rest.
 	blobTimeout = 15 * time.Second
-	// stallMax is how long a response may send nothing.
-	stallMax = 2 * time.Minute
+	// sourcePatience is how long a response that has begun may make no progress. It outlasts the restart of a node or a router.
+	sourcePatience = 2 * time.Minute
 )
 
 // Source fetches the data of a backup or a standby from any node that responds. Several goroutines may use it.
@@ -77,24 +76,15 @@ func statusOf(err error) int {
 	return 0
 }
 
-// download is [Client.Do] with a body whose reads fail if it stalls. Closing it releases the request's context.
-func (c *Client) download(ctx context.Context, r Request) (*http.Response, error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	resp, err := c.Do(ctx, r)
-	if err != nil {
-		cancel(nil)
-		return nil, err
-	}
-	resp.Body = progress.WatchReads(resp.Body, stallMax, cancel, errStalled)
-	return resp, nil
+// fetch sends a request for data that differs each time, so that a broken response cannot be continued.
+func (c *Client) fetch(ctx context.Context, r Request) (*http.Response, error) {
+	return c.Download(ctx, Download{Request: r, patience: sourcePatience})
 }
-
-var errStalled = errors.New("the node has stopped sending")
 
 // Snapshot opens the cluster's metadata, and returns its id.
 func (s *Source) Snapshot(ctx context.Context) (body io.ReadCloser, cluster string, err error) {
 	err = s.withClient(func(c *Client) error {
-		resp, err := c.download(ctx, Request{Method: http.MethodGet, Path: "/api/admin/backup/snapshot"}) //nolint:bodyclose // the caller does
+		resp, err := c.fetch(ctx, Request{Method: http.MethodGet, Path: "/api/admin/backup/snapshot"}) //nolint:bodyclose // the caller does
 		if err == nil {
 			body, cluster = resp.Body, resp.Header.Get("X-Cluster-Id")
 		}
@@ -103,51 +93,70 @@ func (s *Source) Snapshot(ctx context.Context) (body io.ReadCloser, cluster stri
 	return body, cluster, err
 }
 
-// Blob opens a blob. The error is KindGone if the cluster has erased it, and KindNotFound if it cannot read it.
+// Blob opens a blob, which the caller must verify. The error is KindGone if the cluster has erased it, and KindNotFound if it
+// cannot read it. A node also ends its response early at damage, and only its response to the next request distinguishes that
+// from a broken connection. So a read fails with one of those kinds, or with [resume.ErrInterrupted].
 func (s *Source) Blob(ctx context.Context, cid storage.CID) (body io.ReadCloser, err error) {
 	return s.BlobFrom(ctx, cid, 0)
 }
 
 // BlobFrom is like [Source.Blob], but begins at an offset.
 func (s *Source) BlobFrom(ctx context.Context, cid storage.CID, offset int64) (body io.ReadCloser, err error) {
-	const op = "client.Blob"
-	err = s.withClient(func(c *Client) (err error) {
+	d := Download{
+		Request:     Request{Method: http.MethodGet, Path: "/api/admin/backup/blobs/" + cid.String()},
+		Verified:    true,
+		Size:        cid.Size(),
+		offset:      offset,
+		patience:    sourcePatience,
+		isTemporary: func(err error) bool { return blobVerdict(err, true) == nil },
+	}
+	err = s.withClient(func(c *Client) error {
 		defer func(usual time.Duration) { c.Timeout = usual }(c.Timeout)
 		c.Timeout = min(c.Timeout, blobTimeout)
-		body, err = c.downloadFrom(ctx, "/api/admin/backup/blobs/"+cid.String(), offset)
+		resp, err := c.Download(ctx, d) //nolint:bodyclose // the caller does
+		if err == nil {
+			body = blobBody{resp.Body}
+		}
 		return err
 	})
 
-	e, responded := errors.AsType[*Error](err)
-	switch {
-	case !responded:
-	case offset > 0 && e.Code() == "": // a node has begun to send the blob, and now a proxy does not reach it
-	case e.Code() == errcode.ContentNotFound:
-		return nil, storage.E(op, storage.KindGone, err)
-	case e.Status == http.StatusNotFound, e.Status == http.StatusServiceUnavailable:
-		return nil, storage.E(op, storage.KindNotFound, err)
+	if verdict := blobVerdict(err, offset > 0); verdict != nil {
+		return nil, verdict
+	}
+	if errors.Is(err, io.EOF) {
+		return nil, interruptedBy(err)
 	}
 	return body, err
 }
 
-// downloadFrom opens the content at a path from an offset to its end.
-func (c *Client) downloadFrom(ctx context.Context, path string, offset int64) (io.ReadCloser, error) {
-	r := Request{Method: http.MethodGet, Path: path}
-	if offset > 0 {
-		r.Header = map[string]string{"Range": fmt.Sprintf("bytes=%d-", offset)}
+// blobVerdict returns KindGone or KindNotFound if an error is the cluster's statement about a blob, and otherwise nil.
+func blobVerdict(err error, hasBegun bool) error {
+	const op = "client.Blob"
+	e, responded := errors.AsType[*Error](err)
+	switch {
+	case !responded:
+	case hasBegun && e.Code() == "": // a node has begun to send the blob, and now a proxy does not reach it
+	case e.Code() == errcode.ContentNotFound:
+		return storage.E(op, storage.KindGone, e)
+	case e.Status == http.StatusNotFound, e.Status == http.StatusServiceUnavailable:
+		return storage.E(op, storage.KindNotFound, e)
 	}
-	resp, err := c.download(ctx, r)
-	if err != nil {
-		return nil, err
-	}
-	if resp.StatusCode == http.StatusPartialContent {
-		return resp.Body, nil
-	}
+	return nil
+}
 
-	if _, err := io.CopyN(io.Discard, resp.Body, offset); err != nil { // a proxy may ignore the range
-		return nil, errors.Join(err, resp.Body.Close())
+// blobBody gives the errors of a download the form that [Source.Blob] describes.
+type blobBody struct{ io.ReadCloser }
+
+// Read implements io.Reader.
+func (b blobBody) Read(p []byte) (int, error) {
+	n, err := b.ReadCloser.Read(p)
+	if verdict := blobVerdict(err, true); verdict != nil {
+		return n, verdict
 	}
-	return resp.Body, nil
+	if isOtherContent(err) { // a proxy's fault, because a CID has only one content
+		return n, interruptedBy(err)
+	}
+	return n, err
 }
 
 // Bundle fetches many small blobs.
@@ -161,7 +170,7 @@ func (s *Source) Bundle(ctx context.Context, cids []storage.CID) (bundle feed.Bu
 		return io.NopCloser(bytes.NewReader(list)), int64(len(list)), nil
 	}
 	err = s.withClient(func(c *Client) error {
-		resp, err := c.download(ctx, r)
+		resp, err := c.fetch(ctx, r)
 		if err != nil {
 			return err
 		}
@@ -175,7 +184,7 @@ func (s *Source) Bundle(ctx context.Context, cids []storage.CID) (bundle feed.Bu
 func (s *Source) Log(ctx context.Context, after feed.Position) (batch feed.Batch, err error) {
 	err = s.withClient(func(c *Client) error {
 		for range c.Nodes() {
-			resp, err := c.download(ctx, Request{Method: http.MethodGet, Path: fmt.Sprintf("/api/admin/backup/log?after=%d&digest=%x", after.Index, after.Digest)})
+			resp, err := c.fetch(ctx, Request{Method: http.MethodGet, Path: fmt.Sprintf("/api/admin/backup/log?after=%d&digest=%x", after.Index, after.Digest)})
 			if err != nil {
 				return err
 			}

@@ -34,7 +34,7 @@ func TestTransfersListUnreadableObjects(t *testing.T) { //nolint:paralleltest //
 	}
 	m.run(exitcode.OK)
 	m.target.on(`^GET /mail/(cut|lost)\?versionId`, func(w http.ResponseWriter, r *http.Request, pass func() *httptest.ResponseRecorder) {
-		if r.URL.Path == "/mail/lost" {
+		if r.URL.Path == "/mail/lost" || r.Header.Get("Range") != "" { // "cut" has lost only its later part
 			unavailable(w, r, pass)
 			return
 		}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
-	"ringbin/node/internal/resume"
+	"ringbin/node/resume"
 	"ringbin/storage"
 )
 

@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"ringbin/node/internal/blobfetch"
-	"ringbin/node/internal/resume"
+	"ringbin/node/resume"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -218,7 +218,7 @@ func (r *round) lookUpBlob(ctx context.Context, cid storage.CID) (outcome, error
 func (tg *target) copyBlob(ctx context.Context, from Source, cid storage.CID) (outcome, error) {
 	var fault error // of the source
 	for range fetchTriesMax {
-		body, err := resume.OpenBlob(ctx, from, cid)
+		body, err := from.Blob(ctx, cid)
 		if blobfetch.IsErased(err) {
 			return blobDeleted, nil
 		}

@@ -14,7 +14,7 @@ import (
 
 	"ringbin/node/feed"
 	"ringbin/node/internal/blobfetch"
-	"ringbin/node/internal/resume"
+	"ringbin/node/resume"
 	"ringbin/storage"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"ringbin/node/datadir"
 	"ringbin/node/internal/disk"
-	"ringbin/node/internal/resume"
+	"ringbin/node/resume"
 	"ringbin/storage"
 	"ringbin/storage/blob"
 	"ringbin/storage/meta"

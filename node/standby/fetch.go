@@ -9,7 +9,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ringbin/node/internal/blobfetch"
-	"ringbin/node/internal/resume"
 	"ringbin/storage"
 	"ringbin/storage/blob"
 	"ringbin/storage/errcode"
@@ -126,9 +125,14 @@ func (d *download) fetchSingly(ctx context.Context, cid storage.CID) error {
 	return nil
 }
 
+// remoteCluster is a primary behind a network, which can send the rest of a blob.
+type remoteCluster interface {
+	BlobFrom(ctx context.Context, cid storage.CID, offset int64) (io.ReadCloser, error)
+}
+
 // copyBlob continues an earlier download if it can.
 func (d *download) copyBlob(ctx context.Context, cid storage.CID) error {
-	remote, ok := d.from.(resume.RemoteCluster)
+	remote, ok := d.from.(remoteCluster)
 	if !ok {
 		return d.copyWholeBlob(ctx, cid)
 	}
@@ -137,7 +141,7 @@ func (d *download) copyBlob(ctx context.Context, cid storage.CID) error {
 		return d.copyWholeBlob(ctx, cid)
 	}
 
-	open := func(offset int64) (io.ReadCloser, error) { return resume.OpenBlobFrom(ctx, remote, cid, offset) }
+	open := func(offset int64) (io.ReadCloser, error) { return remote.BlobFrom(ctx, cid, offset) }
 	_, err := d.store.PutResumable(ctx, cid, open, d.mark)
 	d.partials.release(cid, err != nil)
 	if storage.KindOf(err) == storage.KindFull { // the primary was not asked, and content that it has erased needs no room
@@ -147,7 +151,7 @@ func (d *download) copyBlob(ctx context.Context, cid storage.CID) error {
 }
 
 func (d *download) copyWholeBlob(ctx context.Context, cid storage.CID) error {
-	body, err := resume.OpenBlob(ctx, d.from, cid)
+	body, err := d.from.Blob(ctx, cid)
 	if err != nil {
 		return err
 	}

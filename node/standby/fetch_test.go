@@ -17,7 +17,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/node/datadir"
-	"ringbin/node/internal/resume"
+	"ringbin/node/resume"
 	"ringbin/storage"
 	"ringbin/storage/blob"
 )

@@ -16,7 +16,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ringbin/node/feed"
-	"ringbin/node/internal/resume"
 	"ringbin/storage"
 )
 
@@ -28,6 +27,11 @@ const (
 	// pauseAfterFailure is how long blobs are requested singly after the request for a bundle has failed.
 	pauseAfterFailure = 10 * time.Minute
 )
+
+// Cluster opens blobs. It returns KindGone for content that it has erased, and KindNotFound for content that it cannot read.
+type Cluster interface {
+	Blob(ctx context.Context, cid storage.CID) (io.ReadCloser, error)
+}
 
 // bundler is a cluster that may serve bundles.
 type bundler interface {
@@ -75,7 +79,7 @@ type Fetcher struct {
 }
 
 // Fetch passes all listed blobs to the target. It stops at the first error.
-func (f *Fetcher) Fetch(ctx context.Context, from resume.Cluster, to Target, list List) error {
+func (f *Fetcher) Fetch(ctx context.Context, from Cluster, to Target, list List) error {
 	source, hasBundles := from.(bundler)
 	small := make(chan storage.CID)
 	add := func(ctx context.Context, cid storage.CID) error {

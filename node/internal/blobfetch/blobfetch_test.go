@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"ringbin/node/feed"
-	"ringbin/node/internal/resume"
 	"ringbin/storage"
 )
 
@@ -20,7 +19,7 @@ var errRefused = errors.New("refused")
 
 // rig is both a cluster and a target.
 type rig struct {
-	resume.Cluster // only a target opens single blobs
+	Cluster // only a target opens single blobs
 
 	cids     []storage.CID
 	content  map[storage.CID][]byte

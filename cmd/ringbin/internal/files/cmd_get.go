@@ -22,6 +22,7 @@ import (
 	"ringbin/api/web/encrypted"
 	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/cli"
+	"ringbin/node/resume"
 	"ringbin/storage"
 )
 
@@ -34,8 +35,10 @@ func GetCommand() *cobra.Command {
 		Args:  withS3Advice(cobra.ExactArgs(1)),
 		Long: "Download a file, folder or paste.\n\n" + operandHelp + `
 
-A URL is fetched from the host that it names. Files and Paste69 pastes are verified
-against their CIDs, and -o never leaves a corrupt or incomplete file behind. An encrypted
+A URL is fetched from the host that it names, and from the other nodes if that host is
+in --url. A download that breaks off or stalls continues on the next node, until it has
+made no progress for --timeout. Files and Paste69 pastes are verified against their
+CIDs, and -o never leaves a corrupt or incomplete file behind. An encrypted
 paste is decrypted with the key after the # in its URL; content that does not decrypt is
 an error. On a terminal, control characters are shown as escapes; a pipe or a file gets
 the exact bytes.
@@ -120,7 +123,8 @@ func downloadVerified(ctx context.Context, c *client.Client, d download, w io.Wr
 		return d.note.download(ctx, d.key, w)
 	}
 
-	resp, err := c.Do(ctx, client.Request{Method: http.MethodGet, Path: d.path})
+	request := client.Request{Method: http.MethodGet, Path: d.path}
+	resp, err := c.Download(ctx, client.Download{Request: request, Verified: true, Size: d.cid.Size()})
 	if err != nil {
 		return err
 	}
@@ -145,7 +149,7 @@ func downloadVerified(ctx context.Context, c *client.Client, d download, w io.Wr
 
 	h := storage.NewHasher()
 	if _, err := io.Copy(io.MultiWriter(w, h), body); err != nil {
-		return exitcode.Attach(exitcode.Unavailable, fmt.Errorf("the download was interrupted: %w", err))
+		return withDownloadCode(err)
 	}
 
 	got, err := h.CID()
@@ -156,6 +160,20 @@ func downloadVerified(ctx context.Context, c *client.Client, d download, w io.Wr
 		return exitcode.Attach(exitcode.Corrupt, fmt.Errorf("the bytes received are %s, not %s", got, d.cid))
 	}
 	return nil
+}
+
+// withDownloadCode attaches the exit code to an error of reading a download. A node's refusal has its own.
+func withDownloadCode(err error) error {
+	_, refused := errors.AsType[*client.Error](err)
+	switch {
+	case errors.Is(err, client.ErrCorrupt):
+		return exitcode.Attach(exitcode.Corrupt, err)
+	case errors.Is(err, client.ErrReplaced):
+		return exitcode.Attach(exitcode.Refused, fmt.Errorf("%w: run the command again", err))
+	case errors.Is(err, resume.ErrInterrupted) && !refused:
+		return exitcode.Attach(exitcode.Unavailable, err)
+	}
+	return err
 }
 
 var errLinkLacksKey = exitcode.Attach(exitcode.Denied, errors.New("this paste is encrypted, and the link lacks its key: pass the whole link in quotes, including the part after the #"))
@@ -171,7 +189,7 @@ func (d download) decrypt(body io.Reader, w io.Writer) error {
 
 	text, err := io.ReadAll(body)
 	if err != nil {
-		return exitcode.Attach(exitcode.Unavailable, fmt.Errorf("the download was interrupted: %w", err))
+		return withDownloadCode(err)
 	}
 	if got := storage.SumCID(text); got != d.cid {
 		return exitcode.Attach(exitcode.Corrupt, fmt.Errorf("the bytes received are %s, not %s", got, d.cid))
@@ -262,7 +280,7 @@ func (anywhere) OpenFile(name string, flag int, perm fs.FileMode) (*os.File, err
 }
 
 // downloadAtomically downloads into a temporary file in the destination's directory, and renames it to `name`
-// once its content is verified. After an incomplete or wrong download it tries the next node.
+// once its content is verified. After wrong bytes, it starts again with the next node.
 func downloadAtomically(ctx context.Context, c *client.Client, d download, tree fileTree, name string, counted *cli.ProgressTask) (err error) {
 	hidden := filepath.Join(filepath.Dir(name), ".ringbin-"+rand.Text())
 	// The user's umask decides the permissions of a new file. An old file keeps its own.
@@ -297,8 +315,7 @@ func downloadAtomically(ctx context.Context, c *client.Client, d download, tree 
 	written := &attempt{task: counted}
 	for try := 1; ; try++ {
 		err = downloadOverwriting(ctx, c, d, tmp, written)
-		_, responded := errors.AsType[*client.Error](err)
-		mayRetry := err != nil && !responded && ctx.Err() == nil
+		mayRetry := exitcode.ForError(err) == exitcode.Corrupt && d.note == nil // reading a note may have burned it
 		if !mayRetry || try == c.Nodes() {
 			break
 		}

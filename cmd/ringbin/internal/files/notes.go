@@ -24,6 +24,7 @@ import (
 	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/cli"
 	"ringbin/cmd/ringbin/internal/oldnodes"
+	"ringbin/node/resume"
 	"ringbin/storage"
 )
 
@@ -78,7 +79,10 @@ func noteAt(cmd *cobra.Command, t operand) (*note, error) {
 		return nil, nil // as above
 	}
 
-	c := t.client.Below(m[1])
+	c := t.client.Clone()
+	if m[1] != "" {
+		c = c.Below(m[1])
+	}
 	c.Key = ""
 	return &note{cmd: cmd, client: c, id: m[3]}, nil
 }
@@ -126,10 +130,27 @@ func isNoNote(err error) bool {
 }
 
 // post submits the note's form, and returns the body of a response that has the expected content type. After a read
-// error it also returns the part that arrived.
-func (n *note) post(ctx context.Context, reply, contentType string, once bool) ([]byte, error) {
+// error it also returns the part that arrived. A form has no ranges, so it repeats the whole request unless `once` is set.
+func (n *note) post(ctx context.Context, reply, contentType string, once bool) (body []byte, err error) {
+	policy := resume.Policy{
+		IsTemporary: func(err error) bool { return !once && errors.Is(err, resume.ErrInterrupted) },
+		Tries:       noteTries,
+		OnRetry:     func(error) { n.client.Skip() },
+	}
+	err = policy.Do(ctx, func() (err error) {
+		body, err = n.submit(ctx, reply, contentType, once)
+		return err
+	})
+	return body, err
+}
+
+// noteTries limits the requests for a note whose response breaks off, because each counts as a view.
+const noteTries = 5
+
+// submit is one attempt of [note.post].
+func (n *note) submit(ctx context.Context, reply, contentType string, once bool) ([]byte, error) {
 	form := url.Values{"reply": {reply}, "password": {n.password}}.Encode()
-	resp, err := n.client.Do(ctx, client.Request{
+	request := client.Request{
 		Method: http.MethodPost,
 		Path:   "/p/" + n.id,
 		Once:   once,
@@ -137,7 +158,8 @@ func (n *note) post(ctx context.Context, reply, contentType string, once bool) (
 		Body: func() (io.ReadCloser, int64, error) {
 			return io.NopCloser(strings.NewReader(form)), int64(len(form)), nil
 		},
-	})
+	}
+	resp, err := n.client.Download(ctx, client.Download{Request: request})
 	if err != nil {
 		return nil, err
 	}

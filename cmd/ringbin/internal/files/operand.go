@@ -133,7 +133,8 @@ func cutDecryptionKey(arg string) (link, key string) {
 	return arg[:at[0]], key
 }
 
-// resolveURL resolves an argument that is a URL. The result has a client for the host in that URL.
+// resolveURL resolves an argument that is a URL. The result has a client for the host in that URL, which fails
+// over to the other configured nodes if that host is one of them.
 func resolveURL(o *cli.ClientOptions, link, key string) (operand, error) {
 	u, err := url.Parse(link)
 	if err != nil || u.Host == "" {
@@ -167,7 +168,12 @@ func resolveURL(o *cli.ClientOptions, link, key string) (operand, error) {
 		t.named = true
 	}
 
-	if t.client, err = o.ClientForURLs([]string{at}); err != nil {
+	urls := []string{at}
+	if t.known {
+		isFirst := func(node string) bool { return strings.TrimRight(node, "/") == at }
+		urls = append(urls, slices.DeleteFunc(slices.Clone(o.URLs), isFirst)...)
+	}
+	if t.client, err = o.ClientForURLs(urls); err != nil {
 		return t, err
 	}
 	t.client.Key = ""

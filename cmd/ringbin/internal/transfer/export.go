@@ -175,7 +175,13 @@ func (r *run) exportFolder(e entry) error {
 // downloadByCID downloads e's content and verifies it against e.CID. It skips content that the directory already has.
 func (r *run) downloadByCID(ctx context.Context, c *client.Client, e entry, path string) error {
 	return r.saveItem(e, func(was entry) bool { return was.CID == e.CID }, func() error {
-		return r.download(ctx, c, client.Request{Path: path}, e, func(cid storage.CID) bool { return cid == e.CID })
+		resp, err := openDownload(ctx, c, client.Download{Request: client.Request{Path: path}, Verified: true, Size: e.CID.Size()})
+		if err != nil {
+			return err
+		}
+		defer func() { _ = resp.Body.Close() }() // it was only read
+
+		return r.dir.saveContent(e, resp.Body, func(cid storage.CID) bool { return cid == e.CID })
 	})
 }
 

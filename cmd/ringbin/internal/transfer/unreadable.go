@@ -3,12 +3,14 @@ package transfer
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"net/url"
 	"time"
 
 	"ringbin/api/client"
+	"ringbin/node/resume"
 )
 
 // unreadableError means that ringbin has failed to return the content of one object, which may be lost.
@@ -27,11 +29,11 @@ func unavailableResponse(err error) (*client.Error, bool) {
 // unavailable. So instead of retrying that until the timeout for each object, openObject lists the bucket, and limits the
 // failure to the object if that succeeds. The caller should try again, because the cluster may have just recovered.
 func openObject(ctx context.Context, s3 *client.Client, bucket string, r client.Request) (*http.Response, error) {
-	attempt, cancel := context.WithCancel(ctx)
+	attempt, cancel := context.WithCancelCause(ctx)
 	waiting := s3.Waiting
 	s3.Waiting = func(last error, left time.Duration) {
 		if _, ok := unavailableResponse(last); ok {
-			cancel()
+			cancel(fmt.Errorf("%w: %w", resume.ErrInterrupted, last)) // also when the body is continued later
 		} else if waiting != nil {
 			waiting(last, left)
 		}
@@ -41,7 +43,7 @@ func openObject(ctx context.Context, s3 *client.Client, bucket string, r client.
 		resp.Body = objectBody{resp.Body, cancel}
 		return resp, nil
 	}
-	cancel()
+	cancel(nil)
 	refusal, ok := unavailableResponse(err)
 	if !ok {
 		return nil, err
@@ -55,7 +57,7 @@ func openObject(ctx context.Context, s3 *client.Client, bucket string, r client.
 // objectBody is the body of a response from openObject. It breaks off if only a later part of the content is lost.
 type objectBody struct {
 	body   io.ReadCloser
-	cancel context.CancelFunc
+	cancel context.CancelCauseFunc
 }
 
 // Read implements io.Reader.
@@ -69,6 +71,6 @@ func (b objectBody) Read(p []byte) (int, error) {
 
 // Close implements io.Closer.
 func (b objectBody) Close() error {
-	defer b.cancel()
+	defer b.cancel(nil)
 	return b.body.Close()
 }

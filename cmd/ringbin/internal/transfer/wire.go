@@ -17,7 +17,6 @@ import (
 	"time"
 
 	"ringbin/api/client"
-	storageprogress "ringbin/storage/progress"
 )
 
 // Limits of answers that are read into memory, in bytes.
@@ -152,17 +151,19 @@ func bodyOpener(content []byte) func() (io.ReadCloser, int64, error) {
 	}
 }
 
-// open sends a request, and returns the response. The caller must close its body. A read fails if no bytes arrive for
-// c.Timeout.
+// open sends a request, and returns the response. The caller must close its body, which behaves as that of
+// [client.Client.Download].
 func open(ctx context.Context, c *client.Client, r client.Request) (*http.Response, error) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	r.Method = cmp.Or(r.Method, http.MethodGet)
-	resp, err := c.Do(ctx, r)
+	return openDownload(ctx, c, client.Download{Request: r})
+}
+
+func openDownload(ctx context.Context, c *client.Client, d client.Download) (*http.Response, error) {
+	d.Method = cmp.Or(d.Method, http.MethodGet)
+	resp, err := c.Download(ctx, d)
 	if err != nil {
-		cancel(nil)
 		return nil, err
 	}
-	resp.Body = download{storageprogress.WatchReads(resp.Body, c.Timeout, cancel, client.ErrTimeout)}
+	resp.Body = download{resp.Body}
 	return resp, nil
 }
 
@@ -183,7 +184,7 @@ type download struct{ io.ReadCloser }
 func (d download) Read(p []byte) (int, error) {
 	n, err := d.ReadCloser.Read(p)
 	if err != nil && err != io.EOF {
-		err = itemError{error: fmt.Errorf("the download was interrupted: %w", err), again: true}
+		err = itemError{error: err, again: true}
 	}
 	return n, err
 }

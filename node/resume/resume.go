@@ -3,6 +3,7 @@ package resume
 
 import (
 	"context"
+	"errors"
 	"io"
 	"time"
 
@@ -14,6 +15,9 @@ const (
 	firstPause = 50 * time.Millisecond
 	pauseMax   = 5 * time.Second
 )
+
+// ErrInterrupted means that the connection to a source has failed for too long. It says nothing about the content.
+var ErrInterrupted = errors.New("the download was interrupted")
 
 // Policy says which failures are retried, and for how long. An operation fails once it has used up both Tries and
 // Patience. Both count from the last byte that arrived, so a download that makes progress never fails.
