@@ -96,7 +96,7 @@ func mainRouter(s *node.Service) *web.Router {
 	}
 	for name, document := range map[string][]byte{
 		accounts.APIHashBin: hashbin.OpenAPI, accounts.APIPaste69: paste69.OpenAPI, accounts.APIJSONBin: jsonbin.OpenAPI,
-		accounts.APIPasteWizard: pastewizard.OpenAPI,
+		accounts.APIPasteWizard: pastewizard.OpenAPI, "admin": admin.OpenAPI,
 	} {
 		rt.Handle(http.MethodGet, "/openapi/"+name+".yaml", web.NoBody, func(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) error {
 			h := w.Header()

@@ -20,6 +20,7 @@ import (
 	"github.com/julienschmidt/httprouter"
 	"github.com/prometheus/client_golang/prometheus"
 
+	"ringbin/api/admin"
 	"ringbin/api/hashbin"
 	"ringbin/api/web"
 	"ringbin/cluster"
@@ -359,10 +360,12 @@ func TestAdminPort(t *testing.T) {
 func TestDocumentIsServed(t *testing.T) {
 	t.Parallel()
 	n, _ := openNode(t)
-	a := request(t, http.MethodGet, "http://"+n.Addresses().HTTP+"/openapi/hashbin.yaml", "")
-	if a.status != http.StatusOK || a.body != string(hashbin.OpenAPI) || a.header.Get("Content-Type") != "application/yaml" ||
-		a.header.Get("Access-Control-Allow-Origin") != "*" {
-		t.Errorf("%d %v", a.status, a.header)
+	for name, document := range map[string][]byte{"hashbin": hashbin.OpenAPI, "admin": admin.OpenAPI} {
+		a := request(t, http.MethodGet, "http://"+n.Addresses().HTTP+"/openapi/"+name+".yaml", "")
+		if a.status != http.StatusOK || a.body != string(document) || a.header.Get("Content-Type") != "application/yaml" ||
+			a.header.Get("Access-Control-Allow-Origin") != "*" {
+			t.Errorf("%s: %d %v", name, a.status, a.header)
+		}
 	}
 }
 

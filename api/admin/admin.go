@@ -1,10 +1,11 @@
 // Package admin is the admin API under /api/admin: accounts, buckets, takedowns, webhooks, settings, cluster
-// members and backups. It uses the router and the error format of package hashbin, whose OpenAPI
-// description and dialogues cover these routes too.
+// members and backups. It uses the router and the error format of package hashbin, whose dialogues
+// cover these routes too.
 package admin
 
 import (
 	"context"
+	_ "embed"
 	"net/http"
 
 	"github.com/julienschmidt/httprouter"
@@ -16,6 +17,11 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 )
+
+// OpenAPI is the OpenAPI description of this API. Nodes serve it to clients.
+//
+//go:embed openapi.yaml
+var OpenAPI []byte
 
 // dialect serves the admin API on one node.
 type dialect struct {

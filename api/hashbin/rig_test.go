@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"ringbin/api/admin"
 	"ringbin/api/hashbin"
 	"ringbin/storage"
 	"ringbin/testcluster/dialogue"
@@ -19,7 +20,7 @@ import (
 // for an error with any message. A failed upload must not change the balance, the
 // history or the list of content.
 var dialect = &dialogue.Dialect{
-	Document: hashbin.OpenAPI, Grows: true,
+	Document: hashbin.OpenAPI, Supplement: admin.OpenAPI, Grows: true,
 	Kinds: map[string]string{
 		"id": `(?:user|key|txn)_[0-9A-Za-z]{1,59}`, "key": `hb_live_[0-9A-Za-z]{32}`, "token": `pw_[0-9A-Za-z]{43}`,
 		"binid": `[0-9a-f]{24}`, "binkey": `\$2b\$10\$[./0-9A-Za-z]{53}`,
@@ -40,7 +41,7 @@ var dialect = &dialogue.Dialect{
 	Rules:     rules,
 	IsForeign: isForeign,
 	IsUnknown: func(a dialogue.Response) bool { return code(a) == "endpoint_not_found" },
-	IsContent: func(operation string, a dialogue.Response) bool {
+	IsContent: func(operation string, _ dialogue.Request, a dialogue.Response) bool {
 		return a.Status < http.StatusBadRequest && (strings.HasSuffix(operation, "AtRoot") || operation == "getContent" || operation == "readItem")
 	},
 	Note: code,

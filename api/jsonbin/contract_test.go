@@ -10,7 +10,7 @@ func TestDocument(t *testing.T) {
 	t.Parallel()
 	dialect.CheckOpenAPI(t,
 		"BinCreatedMeta.name", "BinCreatedMeta.collectionId", "BinUpdatedMeta.version", "CollectionItem.schemaDocId", "Snippet.name",
-		"XLCreatedMeta.name")
+		"XLCreatedMeta.name", "BinRead.records")
 }
 
 func TestRoutesAndDocumentAgree(t *testing.T) {

@@ -26,7 +26,7 @@ paths:
       summary: "List the access keys, oldest first"
       security: [{master: []}]
       responses:
-        "200": {$ref: '#/components/responses/AccessKeyList'}
+        "200": {$ref: '#/components/responses/AccessKeyListResponse'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "429": {$ref: '#/components/responses/RateLimited'}
@@ -38,10 +38,10 @@ paths:
       summary: "Create an access key"
       security: [{master: []}]
       parameters:
-        - {name: X-Key-Name, in: header, description: "Its name", schema: {type: string}}
-      requestBody: {$ref: '#/components/requestBodies/Permissions'}
+        - {name: X-Key-Name, in: header, required: true, description: "Its name", schema: {type: string}}
+      requestBody: {$ref: '#/components/requestBodies/KeyPermissions'}
       responses:
-        "200": {$ref: '#/components/responses/AccessKey'}
+        "200": {$ref: '#/components/responses/AccessKeyResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -70,9 +70,9 @@ paths:
       security: [{master: []}]
       parameters:
         - {name: X-Key-Name, in: header, description: "A new name", schema: {type: string}}
-      requestBody: {$ref: '#/components/requestBodies/Permissions'}
+      requestBody: {$ref: '#/components/requestBodies/KeyPermissions'}
       responses:
-        "200": {$ref: '#/components/responses/AccessKey'}
+        "200": {$ref: '#/components/responses/AccessKeyResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -86,7 +86,7 @@ paths:
       summary: "Delete an access key"
       security: [{master: []}]
       responses:
-        "200": {$ref: '#/components/responses/NamedGone'}
+        "200": {$ref: '#/components/responses/NamedGoneResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -106,7 +106,7 @@ paths:
         - {name: X-Collection-Id, in: header, description: "The bin's collection", schema: {type: string}}
       requestBody: {$ref: '#/components/requestBodies/Record'}
       responses:
-        "200": {$ref: '#/components/responses/BinCreated'}
+        "200": {$ref: '#/components/responses/BinCreatedResponse'}
         "400": {$ref: '#/components/responses/InvalidOrMismatch'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -123,12 +123,10 @@ paths:
       summary: "Read the base record"
       security: [{}, {master: []}, {access: []}]
       parameters:
-        - {name: X-Bin-Meta, in: header, description: "false omits the bin's metadata", schema: {type: string}}
         - {name: X-JSON-Path, in: header, description: "A JSONPath expression that selects parts of the record", schema: {type: string}}
         - {name: If-None-Match, in: header, description: "The ETag that the client has", schema: {type: string}}
-        - {name: meta, in: query, description: "Like X-Bin-Meta", schema: {type: string}}
       responses:
-        "200": {$ref: '#/components/responses/BinRead'}
+        "200": {$ref: '#/components/responses/BinReadResponse'}
         "304": {$ref: '#/components/responses/Unchanged'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
@@ -148,7 +146,7 @@ paths:
         - {name: If-None-Match, in: header, description: "ETags, or *", schema: {type: string}}
       requestBody: {$ref: '#/components/requestBodies/Record'}
       responses:
-        "200": {$ref: '#/components/responses/BinUpdated'}
+        "200": {$ref: '#/components/responses/BinUpdatedResponse'}
         "400": {$ref: '#/components/responses/InvalidOrMismatch'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -167,7 +165,7 @@ paths:
         - {name: If-Match, in: header, description: "ETags, or *", schema: {type: string}}
         - {name: If-None-Match, in: header, description: "ETags, or *", schema: {type: string}}
       responses:
-        "200": {$ref: '#/components/responses/BinGone'}
+        "200": {$ref: '#/components/responses/BinGoneResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -185,12 +183,10 @@ paths:
       summary: "Read the latest version"
       security: [{}, {master: []}, {access: []}]
       parameters:
-        - {name: X-Bin-Meta, in: header, description: "false omits the bin's metadata", schema: {type: string}}
         - {name: X-JSON-Path, in: header, description: "A JSONPath expression that selects parts of the record", schema: {type: string}}
         - {name: If-None-Match, in: header, description: "The ETag that the client has", schema: {type: string}}
-        - {name: meta, in: query, description: "Like X-Bin-Meta", schema: {type: string}}
       responses:
-        "200": {$ref: '#/components/responses/BinRead'}
+        "200": {$ref: '#/components/responses/BinReadResponse'}
         "304": {$ref: '#/components/responses/Unchanged'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
@@ -208,12 +204,10 @@ paths:
       summary: "Read the latest version, under another path that clients use"
       security: [{}, {master: []}, {access: []}]
       parameters:
-        - {name: X-Bin-Meta, in: header, description: "false omits the bin's metadata", schema: {type: string}}
         - {name: X-JSON-Path, in: header, description: "A JSONPath expression that selects parts of the record", schema: {type: string}}
         - {name: If-None-Match, in: header, description: "The ETag that the client has", schema: {type: string}}
-        - {name: meta, in: query, description: "Like X-Bin-Meta", schema: {type: string}}
       responses:
-        "200": {$ref: '#/components/responses/BinRead'}
+        "200": {$ref: '#/components/responses/BinReadResponse'}
         "304": {$ref: '#/components/responses/Unchanged'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
@@ -232,12 +226,10 @@ paths:
       summary: "Read a version"
       security: [{}, {master: []}, {access: []}]
       parameters:
-        - {name: X-Bin-Meta, in: header, description: "false omits the bin's metadata", schema: {type: string}}
         - {name: X-JSON-Path, in: header, description: "A JSONPath expression that selects parts of the record", schema: {type: string}}
         - {name: If-None-Match, in: header, description: "The ETag that the client has", schema: {type: string}}
-        - {name: meta, in: query, description: "Like X-Bin-Meta", schema: {type: string}}
       responses:
-        "200": {$ref: '#/components/responses/BinRead'}
+        "200": {$ref: '#/components/responses/BinReadResponse'}
         "304": {$ref: '#/components/responses/Unchanged'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
@@ -255,7 +247,7 @@ paths:
       summary: "Count the versions"
       security: [{}, {master: []}, {access: []}]
       responses:
-        "200": {$ref: '#/components/responses/VersionCount'}
+        "200": {$ref: '#/components/responses/VersionCountResponse'}
         "304": {$ref: '#/components/responses/Unchanged'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
@@ -277,7 +269,7 @@ paths:
         - {name: If-Match, in: header, description: "ETags, or *", schema: {type: string}}
         - {name: If-None-Match, in: header, description: "ETags, or *", schema: {type: string}}
       responses:
-        "200": {$ref: '#/components/responses/VersionsGone'}
+        "200": {$ref: '#/components/responses/VersionsGoneResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -295,11 +287,11 @@ paths:
       summary: "Make a bin private or public"
       security: [{master: []}]
       parameters:
-        - {name: X-Bin-Private, in: header, description: "true or false", schema: {type: string}}
+        - {name: X-Bin-Private, in: header, required: true, description: "true or false", schema: {type: string}}
         - {name: If-Match, in: header, description: "ETags, or *", schema: {type: string}}
         - {name: If-None-Match, in: header, description: "ETags, or *", schema: {type: string}}
       responses:
-        "200": {$ref: '#/components/responses/PrivacySet'}
+        "200": {$ref: '#/components/responses/PrivacySetResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -317,11 +309,11 @@ paths:
       summary: "Rename a bin"
       security: [{master: []}]
       parameters:
-        - {name: X-Bin-Name, in: header, description: "The name", schema: {type: string}}
+        - {name: X-Bin-Name, in: header, required: true, description: "The name", schema: {type: string}}
         - {name: If-Match, in: header, description: "ETags, or *", schema: {type: string}}
         - {name: If-None-Match, in: header, description: "ETags, or *", schema: {type: string}}
       responses:
-        "200": {$ref: '#/components/responses/Renamed'}
+        "200": {$ref: '#/components/responses/RenamedResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -337,9 +329,9 @@ paths:
       summary: "Create a collection"
       security: [{master: []}]
       parameters:
-        - {name: X-Collection-Name, in: header, description: "The name", schema: {type: string}}
+        - {name: X-Collection-Name, in: header, required: true, description: "The name", schema: {type: string}}
       responses:
-        "200": {$ref: '#/components/responses/Collection'}
+        "200": {$ref: '#/components/responses/CollectionResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -352,7 +344,7 @@ paths:
       summary: "List all collections, oldest first"
       security: [{master: []}]
       responses:
-        "200": {$ref: '#/components/responses/CollectionList'}
+        "200": {$ref: '#/components/responses/CollectionListResponse'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "429": {$ref: '#/components/responses/RateLimited'}
@@ -367,7 +359,7 @@ paths:
       summary: "Read a collection"
       security: [{master: []}]
       responses:
-        "200": {$ref: '#/components/responses/Collection'}
+        "200": {$ref: '#/components/responses/CollectionResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -381,7 +373,7 @@ paths:
       summary: "Delete a collection; its bins become uncategorized"
       security: [{master: []}]
       responses:
-        "200": {$ref: '#/components/responses/NamedGone'}
+        "200": {$ref: '#/components/responses/NamedGoneResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -398,9 +390,9 @@ paths:
       summary: "Rename a collection"
       security: [{master: []}]
       parameters:
-        - {name: X-Collection-Name, in: header, description: "The name", schema: {type: string}}
+        - {name: X-Collection-Name, in: header, required: true, description: "The name", schema: {type: string}}
       responses:
-        "200": {$ref: '#/components/responses/Renamed'}
+        "200": {$ref: '#/components/responses/RenamedResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -417,9 +409,9 @@ paths:
       summary: "Attach a schema doc to a collection"
       security: [{master: []}]
       parameters:
-        - {name: X-Schema-Doc-Id, in: header, description: "The schema doc", schema: {type: string}}
+        - {name: X-Schema-Doc-Id, in: header, required: true, description: "The schema doc", schema: {type: string}}
       responses:
-        "200": {$ref: '#/components/responses/Attached'}
+        "200": {$ref: '#/components/responses/AttachedResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -436,7 +428,7 @@ paths:
       summary: "Detach the schema doc from a collection"
       security: [{master: []}]
       responses:
-        "200": {$ref: '#/components/responses/Attached'}
+        "200": {$ref: '#/components/responses/AttachedResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -455,7 +447,7 @@ paths:
       parameters:
         - {name: X-Sort-Order, in: header, description: "ascending for the oldest first", schema: {type: string}}
       responses:
-        "200": {$ref: '#/components/responses/BinList'}
+        "200": {$ref: '#/components/responses/BinListResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -475,7 +467,7 @@ paths:
       parameters:
         - {name: X-Sort-Order, in: header, description: "ascending for the oldest first", schema: {type: string}}
       responses:
-        "200": {$ref: '#/components/responses/BinList'}
+        "200": {$ref: '#/components/responses/BinListResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -490,10 +482,10 @@ paths:
       summary: "Create a schema doc"
       security: [{master: []}]
       parameters:
-        - {name: X-Schema-Doc-Name, in: header, description: "The name", schema: {type: string}}
+        - {name: X-Schema-Doc-Name, in: header, required: true, description: "The name", schema: {type: string}}
       requestBody: {$ref: '#/components/requestBodies/Record'}
       responses:
-        "200": {$ref: '#/components/responses/SchemaDoc'}
+        "200": {$ref: '#/components/responses/SchemaDocResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -510,7 +502,7 @@ paths:
       summary: "Read a schema doc"
       security: [{master: []}]
       responses:
-        "200": {$ref: '#/components/responses/SchemaDoc'}
+        "200": {$ref: '#/components/responses/SchemaDocResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -527,7 +519,7 @@ paths:
         - {name: X-Schema-Doc-Name, in: header, description: "The name", schema: {type: string}}
       requestBody: {$ref: '#/components/requestBodies/Record'}
       responses:
-        "200": {$ref: '#/components/responses/SchemaDoc'}
+        "200": {$ref: '#/components/responses/SchemaDocResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -545,9 +537,9 @@ paths:
       summary: "Rename a schema doc"
       security: [{master: []}]
       parameters:
-        - {name: X-Schema-Doc-Name, in: header, description: "The name", schema: {type: string}}
+        - {name: X-Schema-Doc-Name, in: header, required: true, description: "The name", schema: {type: string}}
       responses:
-        "200": {$ref: '#/components/responses/SchemaDocRenamed'}
+        "200": {$ref: '#/components/responses/SchemaDocRenamedResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -562,7 +554,7 @@ paths:
       summary: "List the days on which requests on the account's bins were logged, newest first"
       security: [{master: []}]
       responses:
-        "200": {$ref: '#/components/responses/UsageDays'}
+        "200": {$ref: '#/components/responses/UsageDaysResponse'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "404": {$ref: '#/components/responses/NotFound'}
@@ -578,7 +570,7 @@ paths:
       summary: "Download the requests on the account's bins of one day, as a zip file"
       security: [{master: []}]
       responses:
-        "200": {$ref: '#/components/responses/UsageFile'}
+        "200": {$ref: '#/components/responses/UsageFileResponse'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "404": {$ref: '#/components/responses/NotFound'}
@@ -596,7 +588,7 @@ paths:
         - {name: X-Bin-Name, in: header, description: "Its name", schema: {type: string}}
       requestBody: {$ref: '#/components/requestBodies/XLRecord'}
       responses:
-        "200": {$ref: '#/components/responses/XLCreated'}
+        "200": {$ref: '#/components/responses/XLCreatedResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -613,11 +605,9 @@ paths:
       summary: "Read the record of an XL bin"
       security: [{}, {master: []}]
       parameters:
-        - {name: X-Bin-Meta, in: header, description: "false omits the metadata", schema: {type: string}}
         - {name: If-None-Match, in: header, description: "The ETag that the client has", schema: {type: string}}
-        - {name: meta, in: query, description: "Like X-Bin-Meta", schema: {type: string}}
       responses:
-        "200": {$ref: '#/components/responses/BinRead'}
+        "200": {$ref: '#/components/responses/BinReadResponse'}
         "304": {$ref: '#/components/responses/Unchanged'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
@@ -631,7 +621,7 @@ paths:
       summary: "Delete an XL bin"
       security: [{master: []}]
       responses:
-        "200": {$ref: '#/components/responses/XLGone'}
+        "200": {$ref: '#/components/responses/XLGoneResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -645,7 +635,7 @@ paths:
       summary: "Replace the master key"
       security: [{master: []}]
       responses:
-        "200": {$ref: '#/components/responses/MasterKey'}
+        "200": {$ref: '#/components/responses/MasterKeyResponse'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "429": {$ref: '#/components/responses/RateLimited'}
@@ -665,7 +655,7 @@ components:
       content:
         multipart/form-data:
           schema: {type: object, properties: {xlbin: {type: string, format: binary, description: "A JSON object or array"}}}
-    Permissions:
+    KeyPermissions:
       required: true
       description: "The key's permissions. Unquoted names and a trailing comma are accepted"
       content: {application/json: {schema: {$ref: '#/components/schemas/Permissions'}}}
@@ -673,84 +663,86 @@ components:
     ETag: {description: "The revision of the bin. Any record but the newest has an ETag that no write accepts", schema: {type: string}}
     RetryAfter: {description: "Seconds", schema: {type: integer}}
   responses:
-    AccessKeyList:
+    AccessKeyListResponse:
       description: "The access keys"
       content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/AccessKey'}}}}
-    AccessKey:
+    AccessKeyResponse:
       description: "The access key"
       content: {application/json: {schema: {$ref: '#/components/schemas/AccessKey'}}}
-    NamedGone:
+    NamedGoneResponse:
       description: "Deleted"
       content: {application/json: {schema: {$ref: '#/components/schemas/NamedGone'}}}
-    BinCreated:
+    BinCreatedResponse:
       description: "The bin was created"
       headers: {ETag: {$ref: '#/components/headers/ETag'}}
       content: {application/json: {schema: {$ref: '#/components/schemas/BinCreated'}}}
-    BinRead:
-      description: "The record or the JSONPath matches, with or without the bin's metadata"
+    BinReadResponse:
+      description: >-
+        The record or the JSONPath matches, and the bin's metadata. With the header X-Bin-Meta: false or the query meta=false,
+        which this file omits because they change the type, the body is only the value of record
       headers: {ETag: {$ref: '#/components/headers/ETag'}}
-      content: {application/json: {schema: {}}}
+      content: {application/json: {schema: {$ref: '#/components/schemas/BinRead'}}}
     Unchanged:
       description: "Not modified"
       headers: {ETag: {$ref: '#/components/headers/ETag'}}
-    BinUpdated:
+    BinUpdatedResponse:
       description: "The record is stored"
       headers: {ETag: {$ref: '#/components/headers/ETag'}}
       content: {application/json: {schema: {$ref: '#/components/schemas/BinUpdated'}}}
-    BinGone:
+    BinGoneResponse:
       description: "The bin is deleted"
       content: {application/json: {schema: {$ref: '#/components/schemas/BinGone'}}}
-    VersionCount:
+    VersionCountResponse:
       description: "The number of versions above the base"
       headers: {ETag: {$ref: '#/components/headers/ETag'}}
       content: {application/json: {schema: {$ref: '#/components/schemas/VersionCount'}}}
-    VersionsGone:
+    VersionsGoneResponse:
       description: "The versions are deleted, or there were none"
       headers: {ETag: {$ref: '#/components/headers/ETag'}}
       content: {application/json: {schema: {anyOf: [{$ref: '#/components/schemas/VersionsGone'}, {$ref: '#/components/schemas/Message'}]}}}
-    PrivacySet:
+    PrivacySetResponse:
       description: "The privacy was changed"
       headers: {ETag: {$ref: '#/components/headers/ETag'}}
       content: {application/json: {schema: {$ref: '#/components/schemas/PrivacySet'}}}
-    Renamed:
+    RenamedResponse:
       description: "The name was changed"
       content: {application/json: {schema: {$ref: '#/components/schemas/Renamed'}}}
-    Collection:
+    CollectionResponse:
       description: "The collection"
       content: {application/json: {schema: {$ref: '#/components/schemas/Collection'}}}
-    CollectionList:
+    CollectionListResponse:
       description: "The collections"
       content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/CollectionItem'}}}}
-    Attached:
+    AttachedResponse:
       description: "The schema doc that was attached or detached"
       content: {application/json: {schema: {$ref: '#/components/schemas/Attached'}}}
-    BinList:
+    BinListResponse:
       description: "The page"
       content: {application/json: {schema: {type: array, items: {$ref: '#/components/schemas/BinItem'}}}}
-    SchemaDoc:
+    SchemaDocResponse:
       description: "The schema doc"
       content: {application/json: {schema: {$ref: '#/components/schemas/SchemaDoc'}}}
-    SchemaDocRenamed:
+    SchemaDocRenamedResponse:
       description: "The name was changed"
       content: {application/json: {schema: {$ref: '#/components/schemas/SchemaDocRenamed'}}}
-    XLCreated:
+    XLCreatedResponse:
       description: "The XL bin was created"
       headers: {ETag: {$ref: '#/components/headers/ETag'}}
       content: {application/json: {schema: {$ref: '#/components/schemas/XLCreated'}}}
-    XLGone:
+    XLGoneResponse:
       description: "The XL bin is deleted"
       content: {application/json: {schema: {$ref: '#/components/schemas/XLGone'}}}
-    UsageDays:
+    UsageDaysResponse:
       description: "The days"
       content: {application/json: {schema: {$ref: '#/components/schemas/UsageDays'}}}
-    UsageFile:
+    UsageFileResponse:
       description: >-
         A zip file. DD-MM-YYYY.json in it is a list of UsageItem, oldest first. If nodes were unreachable, missing.json
         has their names, as MissingNodes
       headers:
         Content-Disposition: {description: "The name of the file, DD-MM-YYYY.zip", schema: {type: string}}
       content: {application/zip: {schema: {type: string, format: binary}}}
-    MasterKey:
+    MasterKeyResponse:
       description: "The new master key, which is not shown again"
       content: {application/json: {schema: {$ref: '#/components/schemas/MasterKey'}}}
     Invalid:
@@ -863,6 +855,14 @@ components:
       required: [record, metadata]
       properties:
         record: {}
+        metadata: {$ref: '#/components/schemas/BinCreatedMeta'}
+    BinRead:
+      type: object
+      additionalProperties: false
+      required: [record, metadata]
+      properties:
+        record: {}
+        records: {type: array, items: {}, description: "With X-JSON-Path: the matches, which record also has"}
         metadata: {$ref: '#/components/schemas/BinCreatedMeta'}
     BinUpdatedMeta:
       type: object

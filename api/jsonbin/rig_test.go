@@ -33,7 +33,14 @@ var dialect = &dialogue.Dialect{
 	Rules:     rules,
 	IsForeign: isForeign,
 	IsUnknown: func(a dialogue.Response) bool { return message(a) == "Route not found!" },
+	IsContent: isBareRecord,
 	Note:      message,
+}
+
+// isBareRecord reports whether a response is a record without the bin's metadata.
+func isBareRecord(operation string, q dialogue.Request, a dialogue.Response) bool {
+	declinesMetadata := strings.EqualFold(q.HeaderValue("X-Bin-Meta"), "false") || strings.Contains(q.Target, "meta=false")
+	return strings.HasPrefix(operation, "read") && declinesMetadata && a.Status == http.StatusOK
 }
 
 // quoted writes a text as JSON, with plain < > &.

@@ -1,6 +1,8 @@
 package paste69_test
 
 import (
+	"bytes"
+	_ "embed"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -17,6 +19,9 @@ import (
 	"ringbin/testcluster/dialogue"
 )
 
+//go:embed testdata/unlisted.yaml
+var unlisted []byte
+
 // dialect runs the dialogues of Paste69. They can use the API keys $KEY and $KEY2 of
 // one account, $OTHER of another one, and $BASE, which is the start of absolute URLs.
 // $SOON is the day in 30 days, and $SOON_MIDNIGHT its start. $SOON_OFFSET is half a second
@@ -30,6 +35,7 @@ import (
 // message may precede DATA as a JSON string.
 var dialect = &dialogue.Dialect{
 	Document:      paste69.OpenAPI,
+	Supplement:    slices.Concat(unlisted, paste69.OpenAPI[bytes.Index(paste69.OpenAPI, []byte("\ncomponents:\n")):]),
 	TrailingSlash: true,
 	Kinds: map[string]string{
 		"id": `[0-9A-Za-z]{8}`, "short": `[0-9A-Za-z]{6}`, "delkey": `[0-9A-Za-z]{32}`, "key": `p69_[0-9A-Za-z]{60}`,
@@ -61,8 +67,10 @@ var dialect = &dialogue.Dialect{
 	Rules:     rules,
 	IsForeign: isForeign,
 	IsUnknown: func(a dialogue.Response) bool { return message(a) == "Not found" },
-	IsContent: func(_ string, a dialogue.Response) bool { return a.Header.Get("Content-Type") != "application/json" },
-	Note:      message,
+	IsContent: func(_ string, _ dialogue.Request, a dialogue.Response) bool {
+		return a.Header.Get("Content-Type") != "application/json"
+	},
+	Note: message,
 }
 
 // isForeign reports whether a request goes to HashBin, to an operator's endpoint or to

@@ -27,7 +27,7 @@ paths:
         - {name: password, in: query, description: "The password; prefer the header", schema: {type: string}}
         - {name: X-Paste-Password, in: header, description: "The password, if the paste has one", schema: {type: string}}
       responses:
-        "200": {$ref: '#/components/responses/Paste'}
+        "200": {$ref: '#/components/responses/PasteResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -45,7 +45,7 @@ paths:
         - {name: X-Paste-Password, in: header, description: "The password, if the paste has one", schema: {type: string}}
       requestBody: {$ref: '#/components/requestBodies/Read'}
       responses:
-        "200": {$ref: '#/components/responses/Paste'}
+        "200": {$ref: '#/components/responses/PasteResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -66,7 +66,7 @@ paths:
         - {name: password, in: query, description: "The password; prefer the header", schema: {type: string}}
         - {name: X-Paste-Password, in: header, description: "The password, if the paste has one", schema: {type: string}}
       responses:
-        "200": {$ref: '#/components/responses/Content'}
+        "200": {$ref: '#/components/responses/ContentResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -84,7 +84,7 @@ paths:
         - {name: X-Paste-Password, in: header, description: "The password, if the paste has one", schema: {type: string}}
       requestBody: {$ref: '#/components/requestBodies/Read'}
       responses:
-        "200": {$ref: '#/components/responses/Content'}
+        "200": {$ref: '#/components/responses/ContentResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -102,7 +102,7 @@ paths:
       security: [{bearer: []}, {query: []}]
       requestBody: {$ref: '#/components/requestBodies/Create'}
       responses:
-        "200": {$ref: '#/components/responses/PasteCreated'}
+        "200": {$ref: '#/components/responses/PasteCreatedResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -118,7 +118,7 @@ paths:
       security: [{bearer: []}, {query: []}]
       requestBody: {$ref: '#/components/requestBodies/Edit'}
       responses:
-        "200": {$ref: '#/components/responses/PasteEdited'}
+        "200": {$ref: '#/components/responses/PasteEditedResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -136,7 +136,7 @@ paths:
       security: [{bearer: []}, {query: []}]
       requestBody: {$ref: '#/components/requestBodies/Delete'}
       responses:
-        "200": {$ref: '#/components/responses/PasteDeleted'}
+        "200": {$ref: '#/components/responses/PasteDeletedResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -157,7 +157,7 @@ paths:
         - {name: limit, in: query, description: "Maximum number of results", schema: {type: integer, minimum: 1, maximum: 500, default: 50}}
         - {name: cursor, in: query, description: "The next_cursor of the previous page", schema: {type: string}}
       responses:
-        "200": {$ref: '#/components/responses/TokenList'}
+        "200": {$ref: '#/components/responses/TokenListResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -173,7 +173,7 @@ paths:
       security: [{bearer: []}, {query: []}]
       requestBody: {$ref: '#/components/requestBodies/TokenCreate'}
       responses:
-        "200": {$ref: '#/components/responses/TokenCreated'}
+        "200": {$ref: '#/components/responses/TokenCreatedResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -190,7 +190,7 @@ paths:
       security: [{bearer: []}, {query: []}]
       requestBody: {$ref: '#/components/requestBodies/TokenEdit'}
       responses:
-        "200": {$ref: '#/components/responses/TokenEdited'}
+        "200": {$ref: '#/components/responses/TokenEditedResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -207,7 +207,7 @@ paths:
       security: [{bearer: []}, {query: []}]
       requestBody: {$ref: '#/components/requestBodies/TokenRevoke'}
       responses:
-        "200": {$ref: '#/components/responses/TokenRevoked'}
+        "200": {$ref: '#/components/responses/TokenRevokedResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -233,7 +233,7 @@ paths:
         - {name: limit, in: query, description: "Maximum number of results", schema: {type: integer, minimum: 1, maximum: 500, default: 50}}
         - {name: cursor, in: query, description: "The next_cursor of the previous page", schema: {type: string}}
       responses:
-        "200": {$ref: '#/components/responses/LogList'}
+        "200": {$ref: '#/components/responses/LogListResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
@@ -288,39 +288,39 @@ components:
         application/x-www-form-urlencoded: {schema: {$ref: '#/components/schemas/TokenRevokeWish'}}
         multipart/form-data: {schema: {$ref: '#/components/schemas/TokenRevokeWish'}}
   responses:
-    Paste:
+    PasteResponse:
       description: "The paste, with its content"
       content:
         application/json: {schema: {$ref: '#/components/schemas/PasteRead'}}
-    PasteCreated:
+    PasteCreatedResponse:
       description: "Created"
       content:
         application/json: {schema: {$ref: '#/components/schemas/PasteCreated'}}
-    PasteEdited:
+    PasteEditedResponse:
       description: "Updated"
       content:
         application/json: {schema: {$ref: '#/components/schemas/PasteEdited'}}
-    PasteDeleted:
+    PasteDeletedResponse:
       description: "Deleted"
       content:
         application/json: {schema: {$ref: '#/components/schemas/PasteDeleted'}}
-    TokenList:
+    TokenListResponse:
       description: "The tokens"
       content:
         application/json: {schema: {$ref: '#/components/schemas/TokenList'}}
-    TokenCreated:
+    TokenCreatedResponse:
       description: "Created"
       content:
         application/json: {schema: {$ref: '#/components/schemas/TokenCreated'}}
-    TokenEdited:
+    TokenEditedResponse:
       description: "Updated"
       content:
         application/json: {schema: {$ref: '#/components/schemas/TokenEdited'}}
-    TokenRevoked:
+    TokenRevokedResponse:
       description: "Revoked"
       content:
         application/json: {schema: {$ref: '#/components/schemas/TokenRevoked'}}
-    LogList:
+    LogListResponse:
       description: "The requests, and the nodes that were unreachable"
       content:
         application/json: {schema: {$ref: '#/components/schemas/LogList'}}
@@ -348,7 +348,7 @@ components:
       description: "Internal server error"
       content:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
-    Content:
+    ContentResponse:
       description: "The raw content"
       content:
         text/plain: {schema: {type: string}}

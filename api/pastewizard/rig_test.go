@@ -58,7 +58,7 @@ var dialect = &dialogue.Dialect{
 	Rules:     rules,
 	IsForeign: isForeign,
 	IsUnknown: func(a dialogue.Response) bool { return message(a) == "Unknown endpoint" },
-	IsContent: func(operation string, a dialogue.Response) bool {
+	IsContent: func(operation string, _ dialogue.Request, a dialogue.Response) bool {
 		return strings.HasPrefix(operation, "rawPaste") && a.Status == http.StatusOK
 	},
 	Note: message,

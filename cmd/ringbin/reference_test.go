@@ -310,9 +310,8 @@ func source(t *testing.T, name string) string {
 	return string(b)
 }
 
-// errorsPage lists the codes in error responses of HashBin, with the statuses that its OpenAPI
-// description gives them.
-func errorsPage(t *testing.T) string {
+// addErrorCodes adds the error codes in an OpenAPI description to `codes`, by status.
+func addErrorCodes(t *testing.T, codes map[string][]string, file string) {
 	t.Helper()
 	type ref struct {
 		Ref string `yaml:"$ref"`
@@ -327,11 +326,9 @@ func errorsPage(t *testing.T) string {
 			}
 		}
 	}
-	if err := yaml.Unmarshal([]byte(source(t, "api/hashbin/openapi.yaml")), &doc); err != nil {
+	if err := yaml.Unmarshal([]byte(source(t, file)), &doc); err != nil {
 		t.Fatal(err)
 	}
-	// By status. The description has no methods that are not allowed, so it lacks that code.
-	codes := map[string][]string{"405": {"method_not_allowed"}}
 	for _, methods := range doc.Paths {
 		for _, m := range methods {
 			for status, response := range m.Responses {
@@ -340,6 +337,16 @@ func errorsPage(t *testing.T) string {
 			}
 		}
 	}
+}
+
+// errorsPage lists the codes in error responses of HashBin and the admin API, with the statuses that their OpenAPI
+// descriptions give them.
+func errorsPage(t *testing.T) string {
+	t.Helper()
+	// By status. The descriptions have no methods that are not allowed, so they lack that code.
+	codes := map[string][]string{"405": {"method_not_allowed"}}
+	addErrorCodes(t, codes, "api/hashbin/openapi.yaml")
+	addErrorCodes(t, codes, "api/admin/openapi.yaml")
 	texts := hashbin.ErrorTexts()
 	unlisted := maps.Clone(texts) // a code can have several statuses
 	var b strings.Builder

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -94,6 +95,9 @@ func (d *Dialect) CheckRoutes(t *testing.T, routes []web.Route) {
 func (d *Dialect) loadContract() (*contract, error) {
 	d.once.Do(func() {
 		doc, err := openapi3.NewLoader().LoadFromData(d.Document)
+		if err == nil && d.Supplement != nil {
+			err = addSupplement(doc, d.Supplement)
+		}
 		if err != nil {
 			d.loadErr = fmt.Errorf("the document can't be read: %w", err)
 			return
@@ -101,6 +105,41 @@ func (d *Dialect) loadContract() (*contract, error) {
 		d.contract = &contract{doc: doc, paths: compilePaths(doc), seen: map[string]bool{}, notes: map[string]bool{}}
 	})
 	return d.contract, d.loadErr
+}
+
+// addSupplement adds the operations and schemas of a second description to doc. Each description is complete by itself,
+// so both have a copy of the schemas that they share, and the copies must be equal.
+func addSupplement(doc *openapi3.T, text []byte) error {
+	more, err := openapi3.NewLoader().LoadFromData(text)
+	if err != nil {
+		return err
+	}
+
+	for path, item := range more.Paths.Map() {
+		existing := doc.Paths.Value(path)
+		if existing == nil {
+			doc.Paths.Set(path, item)
+			continue
+		}
+		for method, op := range item.Operations() {
+			existing.SetOperation(method, op)
+		}
+	}
+
+	maps.Copy(doc.Components.SecuritySchemes, more.Components.SecuritySchemes)
+	for name, schema := range more.Components.Schemas {
+		if existing := doc.Components.Schemas[name]; existing != nil && !isSameSchema(existing, schema) {
+			return fmt.Errorf("the schema %s differs between %q and %q: make the same change in both files", name, doc.Info.Title, more.Info.Title)
+		}
+		doc.Components.Schemas[name] = schema
+	}
+	return nil
+}
+
+func isSameSchema(a, b *openapi3.SchemaRef) bool {
+	first, errFirst := a.MarshalJSON()
+	second, errSecond := b.MarshalJSON()
+	return errFirst == nil && errSecond == nil && bytes.Equal(first, second)
 }
 
 // findRoute returns the path in the OpenAPI description that matches a request, or nil. Literal paths
@@ -194,7 +233,7 @@ func (d *Dialect) ValidateResponse(ctx context.Context, q Request, a Response) e
 			IncludeResponseStatus: true,
 			// Only JSON bodies are validated against a schema. Stored content is skipped, because it can be any bytes.
 			ExcludeResponseBody: route.Operation.Responses.Status(a.Status).Value.Content.Get("application/json") == nil ||
-				d.IsContent != nil && d.IsContent(route.Operation.OperationID, a),
+				d.IsContent != nil && d.IsContent(route.Operation.OperationID, q, a),
 		},
 	}
 	return openapi3filter.ValidateResponse(ctx, in)

@@ -80,6 +80,7 @@ import (
 // that they may be nil.
 type Dialect struct {
 	Document      []byte // the OpenAPI description
+	Supplement    []byte // a second description, of further routes that the same dialogues cover; may be nil
 	TrailingSlash bool   // a slash at the end of a path makes no difference
 	// Open allows JSON responses to have more members than the test file expects. Tests of data written
 	// by older releases set it, because they must still pass with later versions of an API. Those tests
@@ -111,7 +112,7 @@ type Dialect struct {
 	IsUnknown func(a Response) bool
 	// IsContent reports whether the body is stored content, which the OpenAPI description does not
 	// cover. May be nil.
-	IsContent func(operationID string, a Response) bool
+	IsContent func(operationID string, q Request, a Response) bool
 	// Note returns a label for a response, such as its error code. [Dialect.CheckCoverage] can then
 	// require that the tests produced certain labels. May be nil.
 	Note func(a Response) string
