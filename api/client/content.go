@@ -2,13 +2,11 @@ package client
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"math"
 	"net/http"
-	"strconv"
 
 	"ringbin/storage"
 )
@@ -18,37 +16,30 @@ var ErrCorrupt = errors.New("the downloaded bytes do not match the CID")
 
 // Put stores content for the given number of days and returns its CID. The content may be an
 // *os.File or a *bytes.Reader, for example. Put reads it once to compute the CID, which the node
-// verifies, and once more for each attempt. The account is charged once even if Put retries.
+// verifies, and again to send it. The account is charged once even if Put retries. Large content
+// is not sent if the account has it already, and continues where an earlier attempt or call broke off.
 func (c *Client) Put(ctx context.Context, content io.ReaderAt, days int) (storage.CID, error) {
 	cid, err := copyAndHash(io.Discard, io.NewSectionReader(content, 0, math.MaxInt64))
 	if err != nil {
 		return storage.CID{}, fmt.Errorf("read the content to upload: %w", err)
 	}
-	resp, err := c.Do(ctx, Request{
-		Method: http.MethodPost, Path: "/api/content", Write: true,
-		Header: map[string]string{
-			"Content-Type":     "application/octet-stream",
-			"X-Content-Hash":   cid.String(),
-			"X-Retention-Days": strconv.Itoa(days),
-		},
-		Body: func() (io.ReadCloser, int64, error) {
-			return io.NopCloser(io.NewSectionReader(content, 0, cid.Size())), cid.Size(), nil
-		},
-	})
+	stored, err := c.reuseOrSend(ctx, Upload{CID: cid, Content: content, Days: days})
 	if err != nil {
 		return storage.CID{}, fmt.Errorf("upload %s: %w", cid, err)
 	}
-	defer func() { _ = resp.Body.Close() }()
-	var stored struct {
-		CID storage.CID `json:"cid"`
-	}
-	if err := json.NewDecoder(io.LimitReader(resp.Body, responseMax)).Decode(&stored); err != nil {
-		return storage.CID{}, fmt.Errorf("upload %s: read the response: %w", cid, err)
-	}
-	if stored.CID != cid {
-		return storage.CID{}, fmt.Errorf("upload %s: the server confirmed %s instead", cid, stored.CID)
+	if stored.CID != cid.String() {
+		return storage.CID{}, fmt.Errorf("upload %s: the server confirmed %q instead", cid, stored.CID)
 	}
 	return cid, nil
+}
+
+func (c *Client) reuseOrSend(ctx context.Context, u Upload) (Uploaded, error) {
+	if u.CID.Size() >= ReuseFrom {
+		if stored, reused, err := c.Reuse(ctx, u); reused || err != nil {
+			return stored, err
+		}
+	}
+	return c.Send(ctx, u)
 }
 
 // Get writes the content with the given CID to w, and returns [ErrCorrupt] if it does not match the

@@ -6,6 +6,7 @@ import (
 	"io"
 	"math"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -36,6 +37,9 @@ func (d *dialect) upload(w http.ResponseWriter, r *http.Request, _ httprouter.Pa
 	if err := fields.RejectProtections(r); err != nil {
 		return err
 	}
+	if r.URL.Query().Has(reuseName) {
+		return d.reuse(w, r, c)
+	}
 	mediaType, _ := web.MediaType(r.Header.Get("Content-Type"))
 	if r.URL.Query().Has("retention_months") || mediaType == formType {
 		return d.uploadLegacyFormat(w, r, c, mediaType)
@@ -54,16 +58,44 @@ func (d *dialect) upload(w http.ResponseWriter, r *http.Request, _ httprouter.Pa
 		return err
 	}
 	rest.MarkReplayed(w, again)
-	return rest.RespondJSON(w, http.StatusOK, struct {
-		CID        string `json:"cid"`
-		Size       int64  `json:"size"`
-		Cost       int64  `json:"cost_cents"`
-		Expiration string `json:"expiration"`
-		Balance    int64  `json:"new_balance_cents"`
-		Existing   bool   `json:"existing"`
+	return rest.RespondJSON(w, http.StatusOK, renderUpload(got))
+}
 
-		namedJSON
-	}{got.CID.String(), got.CID.Size(), got.CostCents, rest.FormatTime(got.Expires), got.BalanceCents, got.Existing, newNamedJSON(got)})
+// uploadJSON is the result of an upload in the documented format.
+type uploadJSON struct {
+	CID        string `json:"cid"`
+	Size       int64  `json:"size"`
+	Cost       int64  `json:"cost_cents"`
+	Expiration string `json:"expiration"`
+	Balance    int64  `json:"new_balance_cents"`
+	Existing   bool   `json:"existing"`
+
+	namedJSON
+}
+
+func renderUpload(got meta.UploadResult) uploadJSON {
+	return uploadJSON{got.CID.String(), got.CID.Size(), got.CostCents, rest.FormatTime(got.Expires), got.BalanceCents, got.Existing, newNamedJSON(got)}
+}
+
+const reuseName = "reuse"
+
+// reuse repeats an upload of the account without its body. The client must ask for that, because a request with
+// "Expect: 100-continue" may be about to send bytes that differ from its CID, and must then fail.
+func (d *dialect) reuse(w http.ResponseWriter, r *http.Request, c accounts.Caller) error {
+	query := r.URL.Query()
+	if !slices.Equal(query[reuseName], []string{"true"}) || r.ContentLength != 0 || query.Has("retention_months") {
+		return storage.Invalid("hashbin.reuse", errcode.InvalidParameter, reuseName, "true, in a request without a body and without retention_months")
+	}
+	u, err := parseUploadHeaders(r)
+	if err != nil {
+		return err
+	}
+	got, again, err := d.s.Content.Reuse(r.Context(), c, u)
+	if err != nil {
+		return err
+	}
+	rest.MarkReplayed(w, again)
+	return rest.RespondJSON(w, http.StatusOK, renderUpload(got))
 }
 
 // isPlainUpload reports whether a request has a body but neither X-Content-Hash nor X-Retention-Days. It

@@ -187,6 +187,10 @@ func uploadServer(t *testing.T, h http.HandlerFunc) (url string) {
 			_, _ = io.WriteString(w, `{"items":[],"next_cursor":null}`)
 			return
 		}
+		if r.URL.Query().Has("reuse") {
+			http.Error(w, `{"error":"Content not found","code":"content_not_found"}`, http.StatusNotFound)
+			return
+		}
 		h(w, r)
 	})
 }

@@ -157,7 +157,7 @@ func (s *Service) checkAffordable(ctx context.Context, o order) error {
 	if err != nil {
 		return err
 	}
-	return refusal
+	return s.mentionUnfinishedUploads(o.caller.Account, refusal)
 }
 
 // predictBalanceOrQuotaError predicts from this node's metadata whether the state machine would refuse an upload for

@@ -62,9 +62,14 @@ func (s *Service) CollectReceipts(ctx context.Context, cid storage.CID) []storag
 // spareReceiptWait is the least time for which the owners that a commit does not need may still confirm their copies.
 const spareReceiptWait = 100 * time.Millisecond
 
-// collectFormReceipts asks the owners of each blob of a form, in both the current and the next hash ring. Once it has
+// collectFormReceipts collects the receipts that a commit needs for a form.
+func (s *Service) collectFormReceipts(ctx context.Context, form storage.Form) []storage.Receipt {
+	return s.collectReceiptsUntil(ctx, form, func(receipts []storage.Receipt) bool { return s.isConfirmed(form, receipts) })
+}
+
+// collectReceiptsUntil asks the owners of each blob of a form, in both the current and the next hash ring. Once it has
 // enough receipts, it waits for the others only for as long again, so that a slow owner delays no commit.
-func (s *Service) collectFormReceipts(ctx context.Context, form storage.Form) (receipts []storage.Receipt) {
+func (s *Service) collectReceiptsUntil(ctx context.Context, form storage.Form, areEnough func([]storage.Receipt) bool) (receipts []storage.Receipt) {
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -93,7 +98,7 @@ func (s *Service) collectFormReceipts(ctx context.Context, form storage.Form) (r
 		case <-enough:
 			return receipts
 		}
-		if enough == nil && s.isConfirmed(form, receipts) {
+		if enough == nil && areEnough(receipts) {
 			enough = time.After(max(time.Since(began), spareReceiptWait))
 		}
 	}

@@ -7,6 +7,8 @@ package content
 import (
 	"context"
 
+	"golang.org/x/sync/singleflight"
+
 	"ringbin/node/fairshare"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/limits"
@@ -33,7 +35,8 @@ type Service struct {
 	spool     *spool.Spool
 	uploads   uploadSlots
 	pending   pendingBytes
-	records   *fairshare.Pool // bytes of memory for requests and responses
+	records   *fairshare.Pool    // bytes of memory for requests and responses
+	finishing singleflight.Group // the last steps of resumable uploads, by id
 }
 
 // Resources hold the bodies of requests. One tenant, an account or a client address, gets at most half of the

@@ -2,6 +2,7 @@ package content
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -55,6 +56,9 @@ type Incoming struct {
 	head    []byte             // first bytes of the body
 	kept    *Received          // the spooled body if its CID was not known before; else nil
 	stored  *storedContent
+
+	formerType string // replaces the guess from head if the body is not sent
+	resumable  string // id of the resumable upload that this one finishes, if any
 }
 
 // Begin starts an upload, and makes all checks that do not need its body. Their order is part
@@ -231,7 +235,7 @@ func (in *Incoming) Commit(ctx context.Context, days int, contentType string) (r
 	idem := in.u.Idem.Hashed(in.caller, uploadFingerprint(cid, days))
 	cmd := meta.CommitUpload{
 		Account: in.caller.Account, CID: cid, Days: days, ContentType: contentType, EntryID: ids.NewLedgerEntryID(s.state.Now()),
-		Filename: in.u.Filename,
+		Filename: in.u.Filename, Resumable: in.resumable,
 	}
 	// The price may have changed while the body was read.
 	if s.appliesCostLimit() {
@@ -240,7 +244,7 @@ func (in *Incoming) Commit(ctx context.Context, days int, contentType string) (r
 		return r, false, err
 	}
 	if isGenericType(contentType) {
-		cmd.ContentType = http.DetectContentType(in.head)
+		cmd.ContentType = cmp.Or(in.formerType, http.DetectContentType(in.head))
 	} else {
 		cmd.TypeDeclared = true
 	}

@@ -24,9 +24,12 @@ func (a *attempt) Write(p []byte) (int, error) {
 }
 
 // resetProgress subtracts this attempt's bytes from the task's progress.
-func (a *attempt) resetProgress() {
+func (a *attempt) resetProgress() { a.setProgress(0) }
+
+// setProgress replaces this attempt's bytes in the task's progress.
+func (a *attempt) setProgress(bytes int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.task.Add(-a.bytes, 0)
-	a.bytes = 0
+	a.task.Add(bytes-a.bytes, 0)
+	a.bytes = bytes
 }

@@ -88,6 +88,11 @@ func (l *localFiles) markClashingFilesFailed(ctx context.Context, c *client.Clie
 
 	// Other errors must not prevent the upload: the key may be write-only, or the node too old to list names.
 	x := indexNames(related)
+	l.listed = listedContent{cids: map[string]bool{}, hasFolders: err == nil, hasOtherFiles: err == nil && len(l.roots) > rootsMax}
+	for _, m := range related {
+		l.listed.cids[m.CID] = true
+	}
+
 	for _, f := range l.named {
 		if err := x.checkNewNameClash(f.name); err != nil {
 			return fmt.Errorf("%s: %w", cli.SanitizeForTerminal(f.path), err)

@@ -2,16 +2,13 @@ package files
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
-	"strconv"
 	"strings"
 	"time"
 
@@ -32,14 +29,11 @@ import (
 
 // stored is the API's answer to an upload.
 type stored struct {
-	File       string    `json:"file,omitempty"`
-	Filename   string    `json:"filename,omitempty"`
-	Former     string    `json:"former_cid,omitempty"`
-	CID        string    `json:"cid"`
-	Size       int64     `json:"size"`
-	CostCents  int64     `json:"cost_cents"`
-	Expiration time.Time `json:"expiration"`
-	URL        string    `json:"url"` // of the content, on the node that accepted the upload
+	File string `json:"file,omitempty"`
+
+	client.Uploaded
+
+	URL string `json:"url"` // of the content, on the node that accepted the upload
 
 	renews  bool // it took the name of other content, and is renewed
 	warning string
@@ -68,6 +62,9 @@ for that, use an S3 client such as aws, mc or rclone.
 Each file is stored under the path that you typed, or under its last component if the
 path starts with / or "..". Only your account sees these names. Permissions and
 timestamps are not preserved, and symbolic links inside a folder are skipped.
+
+Content that your account already has is not sent again. A file of 16 MiB or more
+continues where it broke off, also when you repeat the command.
 
 If an operand is missing or unreadable, nothing is uploaded. If a file inside a folder
 cannot be read, or an upload fails, the command continues with the other files.
@@ -117,7 +114,8 @@ retried. On a terminal, the command also prints each file's URL, or a folder's t
 			}
 		}
 
-		u := &uploader{cmd: cmd, retention: kept, progress: o.Progress(), window: inflight.New(1, *parallel)}
+		u := &uploader{cmd: cmd, retention: kept, progress: o.Progress(), listed: found.listed}
+		u.window, u.link = inflight.New(1, *parallel), inflight.New(1, *parallel)
 		u.sending = u.progress.NewTask(found.label(), found.bytes)
 		uploads := batch[localFile, stored]{
 			cmd:      cmd,
@@ -177,13 +175,18 @@ func roundUpToMonths(cmd *cobra.Command, days int) int {
 	return rounded
 }
 
+// ExpectFrom is the smallest size at which an upload waits for "100 Continue".
+const ExpectFrom = client.ExpectFrom
+
 // uploader uploads the files of one command.
 type uploader struct {
 	cmd       *cobra.Command
 	retention uploadRetention
 	progress  *cli.Progress
 	sending   *cli.ProgressTask
-	window    *inflight.Window
+	listed    listedContent
+	// window admits files, and link those that must be sent. Reused files are quick however slow the link is.
+	window, link *inflight.Window
 
 	files, renamed int // uploads: all; those that took a name in use
 	renewing       int // those that took a name in use, and are renewed
@@ -191,12 +194,7 @@ type uploader struct {
 	expires        time.Time // the earliest expiry of the others; zero: there are none
 }
 
-// ExpectFrom is the smallest size at which an upload waits for "100 Continue" before it sends its
-// body. For smaller uploads the wait takes longer than sending the body.
-const ExpectFrom = 64 << 10
-
-// put uploads a file. It sends the CID in the headers, so that the node can forward the bytes at
-// once to the nodes that store them.
+// put uploads a file.
 func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
 	if f.err != nil {
 		return stored{}, f.err
@@ -209,39 +207,17 @@ func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
 	defer in.removeTempFile()
 	u.sending.Add(0, in.cid.Size()-f.size)
 
-	r := client.Request{
-		Method: http.MethodPost,
-		Path:   u.requestPath(f.name),
-		Write:  true,
-		Header: map[string]string{
-			"Content-Type":     "application/octet-stream",
-			"X-Content-Hash":   in.cid.String(),
-			"X-Retention-Days": strconv.Itoa(u.retention.days),
-		},
-	}
-	if in.cid.Size() >= ExpectFrom {
-		r.Header["Expect"] = "100-continue"
-	}
-
-	var resp *http.Response
+	s := stored{File: f.path}
 	err = u.window.Measure(in.cid.Size(), func() (err error) {
-		resp, err = sendWithBody(u.cmd, c, in, r, u.sending) //nolint:bodyclose // it is closed below
+		s.Uploaded, err = u.reuseOrSend(c, f, in)
 		return err
 	})
-	if e, responded := errors.AsType[*client.Error](err); responded && e.Code() == errcode.MaxCostExceeded {
-		return stored{}, fmt.Errorf("the operator has just turned billing on, so choose a period with --days and repeat the command: %w", err)
-	}
 	if err != nil {
-		return stored{}, err
+		return stored{}, u.explainFailure(err, in)
 	}
-	defer func() { _ = resp.Body.Close() }()
 
 	nodeURL := c.URL() // before linkExtension, whose request may go to another node
-	extension := linkExtension(u.cmd.Context(), c, f.name)
-	s := stored{File: f.path, URL: nodeURL + "/" + in.cid.String() + extension}
-	if err := json.NewDecoder(io.LimitReader(resp.Body, cli.ResponseMax)).Decode(&s); err != nil {
-		return stored{}, err
-	}
+	s.URL = nodeURL + "/" + in.cid.String() + linkExtension(u.cmd.Context(), c, f.name)
 	if s.CID != in.cid.String() {
 		return stored{}, exitcode.Attach(exitcode.Corrupt, fmt.Errorf("the server stored %s, the file is %s", s.CID, in.cid))
 	}
@@ -255,16 +231,77 @@ func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
 	return s, nil
 }
 
-// requestPath returns the path and query for the upload of a file, whose name may be "".
-func (u *uploader) requestPath(name string) string {
-	query := url.Values{}
-	if name != "" {
-		query.Set("filename", name)
-	}
+// reuseOrSend stores the content of a file, and sends it only if the account does not have it.
+func (u *uploader) reuseOrSend(c *client.Client, f localFile, in *input) (result client.Uploaded, err error) {
+	ctx, size := u.cmd.Context(), in.cid.Size()
+	sent := &attempt{task: u.sending}
+	upload := client.Upload{CID: in.cid, Days: u.retention.days, Filename: f.name, Progress: sent.setProgress}
 	if u.retention.onlyIfFree {
-		query.Set("max_cost_cents", "0")
+		upload.MaxCostCents = new(int64(0))
 	}
-	return (&url.URL{Path: "/api/content", RawQuery: query.Encode()}).String()
+
+	if u.listed.isWorthReusing(f, in.cid) {
+		result, reused, err := c.Reuse(ctx, upload)
+		if reused {
+			sent.setProgress(size)
+		}
+		if reused || err != nil {
+			return result, err
+		}
+	}
+
+	file, err := os.Open(in.path)
+	if err != nil {
+		return result, err
+	}
+	defer func() { _ = file.Close() }() // it was only read
+	upload.Content = file
+
+	release, err := u.link.Acquire(ctx, size)
+	if err != nil {
+		return result, err
+	}
+	defer release()
+	err = u.link.Measure(size, func() (err error) {
+		result, err = c.Send(ctx, upload)
+		return err
+	})
+	return result, err
+}
+
+func (u *uploader) explainFailure(err error, in *input) error {
+	e, responded := errors.AsType[*client.Error](err)
+	switch {
+	case !responded || e.Code() != errcode.MaxCostExceeded:
+		return explainSendError(u.cmd, err, in)
+	case u.retention.onlyIfFree:
+		return fmt.Errorf("the operator has just turned billing on, so choose a period with --days and repeat the command: %w", err)
+	}
+	return fmt.Errorf("the price has risen during the upload, so nothing was charged. Repeat the command to pay the new price: %w", err)
+}
+
+// listedContent is what the listing before an upload has shown of the account's content.
+type listedContent struct {
+	cids                      map[string]bool
+	hasFolders, hasOtherFiles bool // it covers the names of the files inside folders; those of the other files
+}
+
+// unlistedReuseFrom is the smallest size for which a request is spent on the mere chance that a file is unchanged.
+const unlistedReuseFrom = 4 << 10
+
+// isWorthReusing reports whether to ask the cluster for a file's content before it is sent. Asking for every small file
+// would double the requests of a new folder.
+func (l listedContent) isWorthReusing(f localFile, cid storage.CID) bool {
+	isCovered := l.hasOtherFiles || l.hasFolders && f.inFolder
+	switch {
+	case cid.Inline():
+		return false
+	case l.cids[cid.String()]:
+		return true
+	case isCovered:
+		return cid.Size() >= client.ReuseFrom
+	}
+	return cid.Size() >= unlistedReuseFrom
 }
 
 // checkRenewalMoved reports whether an upload that took the name of other content is renewed. It returns a warning if
@@ -373,6 +410,11 @@ func sendWithBody(cmd *cobra.Command, c *client.Client, in *input, r client.Requ
 	}
 
 	resp, err := c.Do(cmd.Context(), r)
+	return resp, explainSendError(cmd, err, in)
+}
+
+// explainSendError adds advice to the error of a request that sent an input.
+func explainSendError(cmd *cobra.Command, err error, in *input) error {
 	e, responded := errors.AsType[*client.Error](err)
 	switch {
 	case errors.Is(err, client.ErrChanged), responded && e.Code() == errcode.HashMismatch:
@@ -380,7 +422,7 @@ func sendWithBody(cmd *cobra.Command, c *client.Client, in *input, r client.Requ
 	case responded && e.Status == http.StatusRequestEntityTooLarge:
 		err = exitcode.Attach(exitcode.Refused, explainTooLarge(e, in.cid.Size()))
 	}
-	return resp, err
+	return err
 }
 
 // explainTooLarge explains a response with the status 413.

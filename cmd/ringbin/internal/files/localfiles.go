@@ -58,6 +58,7 @@ type localFiles struct {
 	roots   []string          // the names of the arguments in the cluster
 	named   []localFile       // the arguments that have a name in the cluster; that of a folder ends in a slash
 	paths   map[string]string // local paths, by name in the cluster
+	listed  listedContent
 }
 
 // findFiles collects the files that args refer to, in order. If `name` is not empty, a file or

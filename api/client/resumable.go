@@ -1,0 +1,271 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"ringbin/storage/errcode"
+)
+
+const (
+	uploadsPath = "/api/uploads"
+
+	// A chunk is the whole rest of the content, which is fastest. But a proxy that buffers requests passes on nothing of one
+	// that breaks, so each chunk without any effect divides the size of the next.
+	chunkDivisor = 4
+	chunkMin     = 1 << 20
+
+	// attemptIdleMin exceeds the pauses of a node that waits for its disks or for a leader.
+	attemptIdleMin = 10 * time.Second
+)
+
+// errNotResumable means that nothing was charged, and that the content must be sent in a single request. That request
+// needs less quota and disk space, and its error is the one to report.
+var errNotResumable = errors.New("the server does not take a resumable upload")
+
+// resumableUpload is the server's description of an upload.
+type resumableUpload struct {
+	ID           string    `json:"id"`
+	Offset       int64     `json:"offset"`
+	Days         int       `json:"retention_days"`
+	Filename     string    `json:"filename"`
+	ContentType  string    `json:"content_type"`
+	MaxCostCents *int64    `json:"max_cost_cents"`
+	Result       *Uploaded `json:"result"`
+}
+
+// hasTermsOf reports whether finishing r has the same effect as u, given that both have one CID.
+func (r resumableUpload) hasTermsOf(u Upload) bool {
+	hasSameLimit := r.MaxCostCents == nil && u.MaxCostCents == nil ||
+		r.MaxCostCents != nil && u.MaxCostCents != nil && *r.MaxCostCents == *u.MaxCostCents
+	return r.Days == u.Days && r.Filename == u.Filename && r.ContentType == "" && hasSameLimit
+}
+
+// resumption sends one upload with the tus protocol. Unlike [Client.Do], it does not repeat a failed request, but asks
+// the next node how to continue.
+type resumption struct {
+	c *Client
+	u Upload
+
+	known       resumableUpload // its ID is "" until the upload is found or begun
+	isStale     bool            // the server must be asked before the next chunk
+	isInherited bool            // an earlier call began the upload
+	chunkMax    int64
+	failedAt    int64 // offset of the last chunk if that has failed, or else -1
+}
+
+func (c *Client) sendResumably(ctx context.Context, u Upload) (Uploaded, error) {
+	r := &resumption{c: c, u: u, chunkMax: u.CID.Size(), failedAt: -1}
+	var p pauses
+	failures := 0
+	for r.known.Result == nil {
+		before := r.known.Offset
+		err := r.step(ctx)
+		if r.known.Offset > before {
+			failures = 0
+		}
+		if err == nil {
+			continue
+		}
+		if ctx.Err() != nil {
+			return Uploaded{}, context.Cause(ctx)
+		}
+		if err := r.prepareRetry(ctx, err); err != nil {
+			return Uploaded{}, err
+		}
+
+		if failures == 0 { // the timeout runs from the first failure since the last progress
+			p = pauses{c: c, began: time.Now(), next: minRetryPause, told: c.Waiting == nil}
+		}
+		failures++
+		if err := r.pause(ctx, &p, failures, err); err != nil {
+			return Uploaded{}, err
+		}
+	}
+	return *r.known.Result, nil
+}
+
+func (r *resumption) step(ctx context.Context) error {
+	switch {
+	case r.known.ID == "":
+		return r.findOrBegin(ctx)
+	case r.isStale:
+		return r.refresh(ctx)
+	}
+	return r.sendChunk(ctx)
+}
+
+// findOrBegin continues the most advanced upload with the same terms, which may be one whose response was lost.
+func (r *resumption) findOrBegin(ctx context.Context) error {
+	var page struct {
+		Items []resumableUpload `json:"items"`
+	}
+	if err := r.attempt(ctx, Request{Method: http.MethodGet, Path: uploadsPath + "?limit=100&cid=" + r.u.CID.String()}, &page); err != nil {
+		return err
+	}
+	for _, found := range page.Items {
+		if found.hasTermsOf(r.u) && (r.known.ID == "" || found.Offset > r.known.Offset) {
+			r.known = found
+		}
+	}
+	r.isInherited = r.known.ID != ""
+	r.isStale = r.isInherited
+	if r.isInherited {
+		return nil
+	}
+
+	begin := Request{Method: http.MethodPost, Path: withQuery(uploadsPath, r.u.query()), Header: r.u.header()}
+	begin.Header["Upload-Length"] = strconv.FormatInt(r.u.CID.Size(), 10)
+	return r.fetchState(ctx, begin)
+}
+
+func (r *resumption) path() string { return uploadsPath + "/" + r.known.ID }
+
+// fetchState sends a request whose response describes the upload.
+func (r *resumption) fetchState(ctx context.Context, request Request) error {
+	var now resumableUpload
+	if err := r.attempt(ctx, request, &now); err != nil {
+		return err
+	}
+	isPlausible := now.ID != "" && now.Offset >= 0 && (now.Offset < r.u.CID.Size() || now.Result != nil)
+	if !isPlausible {
+		return &Error{message: "unexpected response: it describes no upload"}
+	}
+	r.known, r.isStale = now, false
+	return nil
+}
+
+func (r *resumption) refresh(ctx context.Context) error {
+	if err := r.fetchState(ctx, Request{Method: http.MethodGet, Path: r.path()}); err != nil {
+		return err
+	}
+	if r.known.Offset == r.failedAt {
+		r.chunkMax = max(min(r.chunkMax, r.u.CID.Size()-r.failedAt)/chunkDivisor, chunkMin)
+	}
+	r.failedAt = -1
+	return nil
+}
+
+func (r *resumption) sendChunk(ctx context.Context) error {
+	offset := r.known.Offset
+	size := min(r.chunkMax, r.u.CID.Size()-offset)
+	err := r.attempt(ctx, Request{
+		Method: http.MethodPatch, Path: r.path(), Body: r.u.body(offset, size), copiedBytes: offset,
+		Header: map[string]string{
+			"Content-Type": "application/offset+octet-stream", "Upload-Offset": strconv.FormatInt(offset, 10), "Expect": "100-continue",
+		},
+	}, nil)
+	if err != nil {
+		r.isStale = true
+		if Unclear(err) {
+			r.failedAt = offset
+		}
+		return err
+	}
+
+	r.known.Offset += size
+	r.isStale = r.known.Offset == r.u.CID.Size() // for the result
+	return nil
+}
+
+var errAttemptIdle = fmt.Errorf("the node has stopped responding: %w", context.DeadlineExceeded)
+
+// attempt sends a request once, and decodes the response into v unless that is nil. It gives up early enough to try
+// another node within the timeout.
+func (r *resumption) attempt(ctx context.Context, request Request, v any) error {
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	limit := newWaitLimit(max(min(r.c.Timeout/2, responseWithin), attemptIdleMin), func() { cancel(errAttemptIdle) })
+	defer limit.stop()
+
+	if request.Header == nil {
+		request.Header = map[string]string{}
+	}
+	request.Header["Tus-Resumable"] = "1.0.0"
+	resp, err := r.c.sendOnce(ctx, request, "", limit)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	if v == nil {
+		return nil
+	}
+	return decodeResponse(resp, v)
+}
+
+// prepareRetry returns nil if the upload can continue after a failed request, and otherwise the error to report.
+func (r *resumption) prepareRetry(ctx context.Context, err error) error {
+	e, isFinal := errors.AsType[*Error](err)
+	switch {
+	case !isFinal, e.isTransient():
+		return nil
+	case e.Status == 0:
+		return err
+	case r.known.ID == "":
+		return errNotResumable
+	case r.isInherited && e.hasEndedUpload():
+		// The earlier call may have sent other bytes, or begun at another price.
+		r.known = resumableUpload{}
+		return nil
+	case e.rulesOutChunks():
+		return r.abort(ctx, err)
+	}
+	return err
+}
+
+// abort deletes the upload and returns errNotResumable. If the upload may still be finished, it returns `cause` instead.
+func (r *resumption) abort(ctx context.Context, cause error) error {
+	err := r.attempt(ctx, Request{Method: http.MethodDelete, Path: r.path()}, nil)
+	if err != nil && r.known.Offset > 0 {
+		return cause
+	}
+	return errNotResumable
+}
+
+// isTransient reports whether a resumable upload can continue after the response, perhaps at another offset.
+func (e *Error) isTransient() bool {
+	isFromGateway := e.Status == http.StatusBadGateway || e.Status == http.StatusGatewayTimeout || e.Status == http.StatusRequestTimeout
+	isAboutOffset := e.code == errcode.Conflict || e.code == errcode.IncompleteBody
+	return e.isRetryable() && e.code != errcode.UpgradeUnfinished || isFromGateway || isAboutOffset
+}
+
+// hasEndedUpload reports whether the upload is gone after the response.
+func (e *Error) hasEndedUpload() bool {
+	return slices.Contains([]string{errcode.NotFound, errcode.HashMismatch, errcode.MaxCostExceeded}, e.code)
+}
+
+// rulesOutChunks reports whether a proxy refuses the method, or the disks lack the space for the pieces and the content.
+func (e *Error) rulesOutChunks() bool {
+	if e.code == "" {
+		return slices.Contains([]int{http.StatusForbidden, http.StatusMethodNotAllowed, http.StatusNotImplemented}, e.Status)
+	}
+	return e.code == errcode.InsufficientStorage && e.Detail("reason") == nil
+}
+
+// pause moves to the next node, and waits once all have failed. It returns an error if the time is up.
+func (r *resumption) pause(ctx context.Context, p *pauses, failures int, last error) error {
+	if time.Since(p.began) >= r.c.Timeout {
+		return fmt.Errorf("%w; the last response was: %w", ErrTimeout, last)
+	}
+	r.c.Skip()
+
+	asks, _ := Request{}.shouldRetry(last)
+	wait, useless := p.nextDelay(failures, last, asks)
+	if useless {
+		return last
+	}
+	if wait > 0 {
+		p.reportWaiting(last, wait)
+	}
+	select {
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	case <-time.After(wait):
+		return nil
+	}
+}

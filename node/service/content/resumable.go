@@ -1,0 +1,219 @@
+package content
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"ringbin/node/internal/ids"
+	"ringbin/node/service/accounts"
+	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/errcode"
+	"ringbin/storage/meta"
+)
+
+const (
+	resumableIDSymbols = 24
+
+	// A node still stores what it has received when a request breaks. A client that asked for the offset before that has
+	// ended would send those bytes again, and then be refused.
+	settleMax  = 3 * time.Second
+	settlePoll = 20 * time.Millisecond
+)
+
+// Resumables manages the uploads that arrive in several requests, through any nodes; see [meta.Resumable].
+type Resumables struct{ s *Service }
+
+// Resumables returns the Resumables of a service.
+func (s *Service) Resumables() Resumables { return Resumables{s} }
+
+// admit makes the checks with which every request begins.
+func (r Resumables) admit(op string, c accounts.Caller) error {
+	if err := accounts.RequirePermission(op, c, accounts.Spend); err != nil {
+		return err
+	}
+	if r.s.state.Applied.Level() < meta.Level8 {
+		return &storage.Error{
+			Op: op, Kind: storage.KindUnavailable, Code: errcode.UpgradeUnfinished,
+			Text: "Uploads cannot be resumed until all members of the cluster are upgraded: use POST /api/content",
+		}
+	}
+	return nil
+}
+
+// mayManageUploads is false for a key that can only add content. Such a key reaches only the resumable uploads that it
+// began, and only by their id or CID, because strangers may share it.
+func mayManageUploads(c accounts.Caller) bool { return c.May(accounts.Spend) }
+
+func mayResume(c accounts.Caller, u meta.Upload, now int64) bool {
+	return u.IsResumableOf(c.Account, now) && (mayManageUploads(c) || u.By == c.Key)
+}
+
+// Begin checks the size, the price and the quota of an upload, and records it. An empty one is finished immediately.
+func (r Resumables) Begin(ctx context.Context, c accounts.Caller, terms meta.ResumableTerms) (meta.Upload, error) {
+	const op = "content.BeginResumable"
+	if err := r.admit(op, c); err != nil {
+		return meta.Upload{}, err
+	}
+	if terms.Filename != "" {
+		if err := CheckFilename(terms.Filename); err != nil {
+			return meta.Upload{}, err
+		}
+	}
+	if terms.CID != nil && terms.CID.Size() != terms.Length {
+		return meta.Upload{}, lengthMismatchError(terms.CID.Size(), terms.Length)
+	}
+	if err := r.checkTerms(ctx, c, &meta.Resumable{Terms: terms}); err != nil {
+		return meta.Upload{}, err
+	}
+
+	u, err := state.Submit[meta.Upload](ctx, r.s.state, c, meta.BeginResumable{ID: ids.Random(resumableIDSymbols), Terms: terms})
+	if storage.CodeOf(err) == errcode.TooManyUploads {
+		return u, &storage.Error{
+			Op: op, Kind: storage.KindFull, Code: errcode.InsufficientStorage, Details: map[string]any{"reason": errcode.TooManyUploads},
+			Text: fmt.Sprintf("The account has %d unfinished uploads: finish or delete some", meta.UploadsMax),
+		}
+	}
+	if err != nil || terms.Length > 0 {
+		return u, ExplainQuotaError(err)
+	}
+	return r.Append(ctx, c, Chunk{Upload: u.ID, Body: http.NoBody})
+}
+
+// checkTerms predicts whether the size limit, the balance and the quota allow the rest of an upload.
+func (r Resumables) checkTerms(ctx context.Context, c accounts.Caller, u *meta.Resumable) error {
+	s, terms := r.s, u.Terms
+	if err := CheckSize("content.checkTerms", s.state.Settings().MaxUploadBytes, terms.Length); err != nil {
+		return err
+	}
+	piecesBytes := u.Offset + u.Pieces*meta.PieceHeaderBytes // count already, and are released by the commit
+	return s.checkAffordable(ctx, order{
+		caller: c, size: terms.Length, days: terms.Days, pending: -piecesBytes,
+		held: func(meta.Account) (held bool, err error) {
+			if terms.CID != nil {
+				_, held, err = s.state.Applied.Reference(c.Account, *terms.CID, s.state.Now())
+			}
+			return held, err
+		},
+	})
+}
+
+// read returns an upload from this node's metadata. A finished one is found only while the account has its content,
+// because clients take it as proof of that.
+func (r Resumables) read(c accounts.Caller, id string) (u meta.Upload, found bool, err error) {
+	now := r.s.state.ClusterTime()
+	got, err := r.s.state.Applied.Upload(id, 0, 0)
+	if err != nil || !mayResume(c, got.Upload, now) {
+		return u, false, err
+	}
+	u = got.Upload
+	if !u.Resumable.IsFinished() {
+		return u, true, nil
+	}
+	_, found, err = r.s.state.Applied.Reference(c.Account, u.Resumable.Result.CID, now)
+	return u, found, err
+}
+
+// readApplied is like read, but returns an error if there is no such upload.
+func (r Resumables) readApplied(c accounts.Caller, id string) (meta.Upload, error) {
+	u, found, err := r.read(c, id)
+	if err == nil && !found {
+		return meta.Upload{}, noSuchUploadError()
+	}
+	return u, err
+}
+
+// readLatest is like readApplied, but sees all that was committed before the call.
+func (r Resumables) readLatest(ctx context.Context, c accounts.Caller, id string) (meta.Upload, error) {
+	if err := r.s.state.CatchUp(ctx); err != nil {
+		return meta.Upload{}, err
+	}
+	return r.readApplied(c, id)
+}
+
+func noSuchUploadError() *storage.Error {
+	return &storage.Error{
+		Op: "content.noSuchUploadError", Kind: storage.KindNotFound, Code: errcode.NotFound,
+		Text: "No such upload in this account. It may have expired or failed: begin a new one",
+	}
+}
+
+// Get returns an upload. It waits briefly for a request that is still adding pieces.
+func (r Resumables) Get(ctx context.Context, c accounts.Caller, id string) (meta.Upload, error) {
+	if err := r.admit("content.GetResumable", c); err != nil {
+		return meta.Upload{}, err
+	}
+	u, err := r.readLatest(ctx, c, id)
+	for began := time.Now(); err == nil && u.Resumable.Receiving && time.Since(began) < settleMax; {
+		select {
+		case <-time.After(settlePoll):
+		case <-ctx.Done():
+			return u, nil
+		}
+		u, err = r.readApplied(c, id)
+	}
+	return u, err
+}
+
+// List returns a page of the caller's unfinished uploads. If cid is not nil, it lists only those that announced it.
+func (r Resumables) List(ctx context.Context, c accounts.Caller, cid *storage.CID, limit int, cursor string) (state.Page[meta.Upload], error) {
+	const op = "content.ListResumables"
+	if err := r.admit(op, c); err != nil {
+		return state.Page[meta.Upload]{}, err
+	}
+	if cid == nil && !mayManageUploads(c) {
+		return state.Page[meta.Upload]{}, storage.Invalid(op, errcode.InvalidParameter, "cid", "required with an upload-only key")
+	}
+
+	now := r.s.state.ClusterTime()
+	isWanted := func(u meta.Upload) bool {
+		announced := u.Resumable.Terms.CID
+		return mayResume(c, u, now) && (cid == nil || announced != nil && *announced == *cid)
+	}
+	return state.ReadPage(ctx, r.s.state, limit, func(limit int) ([]meta.Upload, string, error) {
+		return r.s.state.Applied.UnfinishedResumables(c.Account, cursor, limit, isWanted)
+	})
+}
+
+// Abort ends an unfinished upload, and releases its pieces.
+func (r Resumables) Abort(ctx context.Context, c accounts.Caller, id string) error {
+	const op = "content.AbortResumable"
+	if err := r.admit(op, c); err != nil {
+		return err
+	}
+	if _, err := r.readLatest(ctx, c, id); err != nil {
+		return err
+	}
+
+	err := r.s.state.RunCommandFor(ctx, c, meta.AbortResumable{Upload: id})
+	if storage.CodeOf(err) == errcode.UploadChanged {
+		return &storage.Error{
+			Op: op, Kind: storage.KindConflict, Code: errcode.Conflict,
+			Text: "The upload is finished and paid for: to delete its content, use DELETE /api/content/CID",
+		}
+	}
+	return err
+}
+
+// mentionUnfinishedUploads adds to the error of a full quota what unfinished uploads take of it, because the lists of
+// content do not show them.
+func (s *Service) mentionUnfinishedUploads(account string, refusal error) error {
+	e, ok := errors.AsType[*storage.Error](refusal)
+	if !ok || !storage.IsQuotaFull(e) {
+		return refusal
+	}
+	var bytes int64
+	_, _, err := s.state.Applied.UnfinishedResumables(account, "", 1, func(u meta.Upload) bool {
+		bytes += u.Resumable.Offset
+		return false
+	})
+	if err != nil || bytes == 0 {
+		return refusal
+	}
+	explained := *e
+	explained.Text += fmt.Sprintf(". Unfinished uploads hold %d bytes until they expire or are deleted: GET /api/uploads lists them", bytes)
+	return &explained
+}
