@@ -123,11 +123,12 @@ precompile: ## fills the build cache for the targets that compile with other fla
 # The linter opens files with cgo at the path where they were compiled, which can be another clone. A compiler flag that
 # has no effect, but differs between clones, keeps only those packages from being shared.
 lint: export GOFLAGS += -gcflags=ringbin/cmd/ringbin/internal/...=-D=clone$(firstword $(shell pwd -P | cksum))
-lint: ## the linters, and the rules for imports, chains of errors, error codes and the Go API
+lint: ## the linters, and the rules for imports, chains of errors, error codes, the Go API and the OpenAPI files
 	$(GO) test -C .ci/rules .
 	$(GO) run -C .ci/rules . errors
 	$(GO) run -C .ci/rules . codes
 	$(GO) run -C .ci/rules . api
+	.ci/openapi/check
 	$(GO) run $(LINT) run ./...
 
 CHAOS_TIME ?= 60s
