@@ -196,7 +196,7 @@ func (h *host) bucketState(bucket string) (state []string) {
 		}
 		a := h.ask("s3", "GET "+path+"?versionId="+v.VersionId, "", "X-Amz-Checksum-Mode", "ENABLED", "Accept-Encoding", "identity")
 		maps.DeleteFunc(a.Header, func(name string, _ []string) bool {
-			return name == "Date" || strings.HasSuffix(name, "-Id") || strings.Contains(name, "Ratelimit")
+			return name == "Date" || name == "X-Node" || strings.HasSuffix(name, "-Id") || strings.Contains(name, "Ratelimit")
 		})
 		tags := regexp.MustCompile(`<Tag>.*?</Tag>`).FindAllString(h.ask("s3", "GET "+path+"?tagging&versionId="+v.VersionId, "").Body, -1)
 		state = append(state, fmt.Sprintf("%.40q %d %v %v anonymous %d", a.Body, len(a.Body), a.Header, slices.Sorted(slices.Values(tags)), h.ask("", "HEAD "+path, "").Status))

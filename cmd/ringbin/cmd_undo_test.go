@@ -34,7 +34,7 @@ func (h *host) objectState(path string, header ...string) string {
 	h.t.Helper()
 	a := h.ask("s3", "GET "+path, "", append(header, "X-Amz-Checksum-Mode", "ENABLED")...)
 	maps.DeleteFunc(a.Header, func(name string, _ []string) bool {
-		return name == "Date" || name == "Last-Modified" || strings.HasSuffix(name, "-Id") || strings.Contains(name, "Ratelimit")
+		return name == "Date" || name == "X-Node" || name == "Last-Modified" || strings.HasSuffix(name, "-Id") || strings.Contains(name, "Ratelimit")
 	})
 	return fmt.Sprint(a.Status, storage.SumCID([]byte(a.Body)), a.Header, h.ask("s3", "GET "+path+"?tagging", "").Body)
 }
