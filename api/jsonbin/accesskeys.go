@@ -133,6 +133,11 @@ func (c *call) rotateMasterKey() error {
 	if err := c.requireMasterKey(); err != nil {
 		return err
 	}
+	if accounts.IsFullAccessKey(c.header("X-Master-Key")) { // its sender would believe that it no longer works
+		return badRequestError(`This request replaces the key that it carries, which must be the master key. ` +
+			`To replace the master key with a full-access key, run "ringbin key create --api jsonbin --replace"`)
+	}
+
 	secret, err := c.s.Accounts.RotateMasterKey(c.r.Context(), c.caller, "")
 	return c.respond(masterKey{secret}, err)
 }

@@ -79,13 +79,19 @@ func (c *call) authenticate(w who) error {
 // checkKey returns the caller that the request's API key identifies.
 func (c *call) checkKey(key string) (caller accounts.Caller, err error) {
 	want := accounts.KindPaste69Key
-	if web.AccountKey(c.r) != "" {
+	if c.isAccountKeyInHeader(key) {
 		want = accounts.KindHashBinKey
 		caller, err = c.service().Accounts.AuthenticateOwner(c.r.Context(), key)
 	} else {
 		caller, err = c.service().Accounts.Authenticate(c.r.Context(), accounts.APIPaste69, key)
 	}
 	return caller, accounts.ExplainWrongKind(err, errorTexts.Codes[errcode.AuthInvalid], want, key)
+}
+
+// isAccountKeyInHeader reports whether the request's API key is a full-access key, and came in a header.
+func (c *call) isAccountKeyInHeader(key string) bool {
+	isInKeyHeader := key == strings.TrimSpace(c.r.Header.Get("X-Api-Key"))
+	return web.AccountKey(c.r) != "" || isInKeyHeader && accounts.IsFullAccessKey(key)
 }
 
 // requireKey returns an error if the request is anonymous.

@@ -98,7 +98,7 @@ func (c *call) redeemToken() error {
 }
 
 func (c *call) serveKeyInfo() error {
-	if c.apiKey() == "" || web.AccountKey(c.r) != "" { // only a Paste69 key can be described, so a login is not enough
+	if c.apiKey() == "" { // only a key can be described, so a login is not enough
 		return &storage.Error{Op: "paste69.serveKeyInfo", Kind: storage.KindUnauthenticated, Code: errcode.AuthMissing}
 	}
 	if err := c.authenticate(keyOnly); err != nil {

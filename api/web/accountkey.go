@@ -3,17 +3,23 @@ package web
 import (
 	"net/http"
 	"strings"
+
+	"ringbin/node/service/accounts"
 )
 
-// AccountScheme is the Authorization scheme with which Paste69 and PasteWizard accept a full-access (HashBin) key. They
-// refuse it as a bearer token, so that it does not end up in the configuration of a screenshot tool or in a URL.
+// AccountScheme is an Authorization scheme that only a full-access (HashBin) key has. In Paste69 and PasteWizard, nodes
+// of 1.4.0 accept that key with no other scheme.
 const AccountScheme = "Account"
 
-// AccountKey returns the key that a request sends with [AccountScheme], or "".
+// AccountKey returns the full-access key in a request's Authorization header, or "". No API takes that key from a URL,
+// because proxies log URLs and browsers keep them.
 func AccountKey(r *http.Request) string {
 	scheme, key, _ := strings.Cut(r.Header.Get("Authorization"), " ")
-	if !strings.EqualFold(scheme, AccountScheme) {
+	key = strings.TrimSpace(key)
+
+	isBearer := strings.EqualFold(scheme, "Bearer") && accounts.IsFullAccessKey(key)
+	if !isBearer && !strings.EqualFold(scheme, AccountScheme) {
 		return ""
 	}
-	return strings.TrimSpace(key)
+	return key
 }

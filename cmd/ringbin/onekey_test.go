@@ -193,7 +193,7 @@ func sendWrongKinds(r userRig) {
 	} {
 		for kind, all := range keys {
 			for _, key := range all {
-				if kind == api.command {
+				if worksThere := key == r.key && api.command != "admin token --cluster"; worksThere || kind == api.command {
 					continue
 				}
 				got := r.send(http.MethodGet, api.path, "", api.header, api.prefix+key)

@@ -78,7 +78,7 @@ func randomBinKey() string {
 }
 
 // AuthenticateBin returns the caller that the keys of a request identify. If there is a
-// master key, the access key is ignored, even when the master key is wrong.
+// master key, the access key is ignored, even when the master key is wrong. A full-access key counts as a master key.
 // AuthenticateBin returns KindUnauthenticated if there is no key (auth_missing), or if
 // the key is not valid (master_invalid, access_invalid). It returns KindUnavailable
 // (no_leader) if this node does not have the key, and can't find out whether its
@@ -91,6 +91,9 @@ func (s *Service) AuthenticateBin(ctx context.Context, masterKey, accessKey stri
 		return Caller{}, UnauthenticatedError(op, errcode.AuthMissing)
 	case masterKey == "":
 		secret, wrong = accessKey, errcode.AccessInvalid
+	case IsFullAccessKey(masterKey):
+		c, err := s.AuthenticateOwner(ctx, masterKey)
+		return c, Caller{Master: true}.KeyError(err)
 	}
 	if err := s.waitFresh(ctx, op); err != nil {
 		return Caller{}, err

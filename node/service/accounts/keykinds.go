@@ -36,6 +36,11 @@ func KindOfSecret(secret string) KeyKind {
 	return ""
 }
 
+// IsFullAccessKey reports whether a secret looks like a key of the kind [KindHashBinKey].
+func IsFullAccessKey(secret string) bool {
+	return strings.HasPrefix(secret, secretForms[APIHashBin].prefix)
+}
+
 // kindHelp has the name of each kind of secret in messages, and the command that creates it.
 var kindHelp = map[KeyKind]struct{ name, command string }{
 	KindHashBinKey:   {"a full-access (HashBin) key", "ringbin key create --api hashbin --name NAME"},
@@ -53,8 +58,12 @@ var kindHelp = map[KeyKind]struct{ name, command string }{
 // returns "" if the secret has the right form, or no known form.
 func WrongKindAdvice(want KeyKind, secret string) string {
 	got := KindOfSecret(secret)
-	if got == "" || got == want || got == KindMasterKey && want == KindAccessKey {
+	switch {
+	case got == "", got == want, got == KindMasterKey && want == KindAccessKey, got == KindHashBinKey && want == KindMasterKey:
 		return ""
+	case got == KindHashBinKey && (want == KindPaste69Key || want == KindToken):
+		return fmt.Sprintf(`send %s as "Authorization: Bearer KEY", never in a URL. Elsewhere, %s is required. %s`,
+			kindHelp[got].name, kindHelp[want].name, howToGet(want, got))
 	}
 	return fmt.Sprintf("this looks like %s, but %s is required. %s", kindHelp[got].name, kindHelp[want].name, howToGet(want, got))
 }

@@ -102,20 +102,18 @@ func (s *Service) KeyInfo(_ context.Context, c accounts.Caller) (KeyInfo, error)
 	if err != nil {
 		return KeyInfo{}, err
 	}
-	keys, err := s.state.Applied.Keys(c.Account, accounts.APIPaste69)
+	k, found, err := s.state.Applied.Key(c.Key)
 	if err != nil {
 		return KeyInfo{}, err
 	}
-	for _, k := range keys {
-		if k.ID != c.Key {
-			continue
-		}
-		info := KeyInfo{Name: k.Name, Email: a.Email, EmailVerified: a.Email != "", Created: k.Created, MaxUpload: s.UploadLimit(c)}
-		if a.Email == "" {
-			info.Email = a.UnverifiedEmail
-		}
-		info.MinDays, info.MaxDays = retentionBoundsDays(s.state.Settings().Paste69, true)
-		return info, nil
+	if !found || k.Account != c.Account {
+		return KeyInfo{}, state.NotFoundError(op)
 	}
-	return KeyInfo{}, state.NotFoundError(op)
+
+	info := KeyInfo{Name: k.Name, Email: a.Email, EmailVerified: a.Email != "", Created: k.Created, MaxUpload: s.UploadLimit(c)}
+	if a.Email == "" {
+		info.Email = a.UnverifiedEmail
+	}
+	info.MinDays, info.MaxDays = retentionBoundsDays(s.state.Settings().Paste69, true)
+	return info, nil
 }
