@@ -2624,7 +2624,7 @@ components:
       additionalProperties: false
       properties:
         error: {type: string, minLength: 1, description: "A human-readable message"}
-        code: {type: string, enum: [idempotency_in_progress, email_taken, account_disabled, account_uses_sso, email_unverified, email_ambiguous, no_mail_server, no_site_url, mail_failed, already_initialized, max_cost_exceeded, expiry_changed, deposit_spent, conflict]}
+        code: {type: string, enum: [idempotency_in_progress, email_taken, account_disabled, account_uses_sso, email_unverified, email_ambiguous, no_mail_server, no_site_url, mail_failed, already_initialized, max_cost_exceeded, expiry_changed, filename_taken, deposit_spent, conflict]}
         details:
           type: object
     ErrorPreconditionFailed:
@@ -2732,12 +2732,13 @@ components:
       additionalProperties: false
       properties:
         id: {type: string, pattern: '^[A-Za-z0-9._@][A-Za-z0-9._@-]{2,127}$'}
-        kind: {type: string, enum: [hashbin_key, paste69_key, jsonbin_master_key, jsonbin_access_key, pastewizard_token, s3_key, identity, login_link, login]}
+        kind: {type: string, enum: [hashbin_key, hashbin_upload_key, paste69_key, jsonbin_master_key, jsonbin_access_key, pastewizard_token, s3_key, identity, login_link, login]}
         name: {type: string, description: Empty for logins}
         scopes: {type: array, items: {type: string}, description: "For PasteWizard tokens, JSONBin access keys and S3 keys"}
         buckets: {type: array, maxItems: 20, items: {type: string}, description: "For restricted S3 keys: BUCKET or BUCKET/PREFIX"}
         imported: {type: boolean, description: For S3 keys that come from MinIO}
         has_policy: {type: boolean, description: For S3 keys with a policy}
+        collection: {type: string, description: For JSONBin access keys that reach only this collection}
         token_id: {type: integer, format: int64, minimum: 1, nullable: true, description: What PasteWizard and its logs call a token}
         created: {type: string, pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$'}
         expires: {type: string, nullable: true, description: "Null: never", pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$'}
@@ -3009,7 +3010,7 @@ components:
       properties:
         id: {type: string, pattern: '^[A-Za-z0-9._@][A-Za-z0-9._@-]{2,127}$'}
         account_id: {type: string, maxLength: 64, pattern: '^user_', description: "Another account's, if a token with the scope admin created it"}
-        kind: {type: string, enum: [hashbin_key, paste69_key, jsonbin_master_key, jsonbin_access_key, pastewizard_token, s3_key, identity, login_link, login]}
+        kind: {type: string, enum: [hashbin_key, hashbin_upload_key, paste69_key, jsonbin_master_key, jsonbin_access_key, pastewizard_token, s3_key, identity, login_link, login]}
         name: {type: string}
         revoked: {type: boolean, description: "false: it is still valid"}
     Revocation:
@@ -4027,8 +4028,8 @@ components:
       type: object
       properties:
         name: {type: string, description: "Required except for jsonbin and pastewizard"}
-        expiresInDays: {type: integer, minimum: 1, maximum: 1825, nullable: true, description: "Defaults to 365 for hashbin. Keys for paste69 and s3 do not expire by default, and those for jsonbin and pastewizard cannot expire"}
-        api: {type: string, enum: [hashbin, paste69, jsonbin, pastewizard, s3, s3-policy], default: hashbin, description: "For jsonbin, the key replaces the account's master key. For s3, the id is the access key id"}
+        expiresInDays: {type: integer, minimum: 1, maximum: 1825, nullable: true, description: "Defaults to 365 for hashbin and hashbin-upload. Keys for paste69 and s3 do not expire by default, and those for jsonbin and pastewizard cannot expire"}
+        api: {type: string, enum: [hashbin, hashbin-upload, paste69, jsonbin, pastewizard, s3, s3-policy], default: hashbin, description: "For jsonbin, the key replaces the account's master key. For s3, the id is the access key id"}
         scopes: {type: array, items: {type: string}, description: "For pastewizard: read, write, admin. For s3: read, write, append (adds objects but cannot replace or delete them), get, list, put, delete, lock, publish, and bypass (removes locks). Defaults to read and write"}
         policy: {description: "For s3, as in PolicyWish. The key then gets no default scopes. The api s3-policy is the same as s3 with a policy"}
         access_key: {type: string, pattern: '^[A-Za-z0-9._@][A-Za-z0-9._@-]{2,127}$', description: "For s3: the access key id, which cannot begin with a hyphen. 409 if an unrevoked key has it. Random by default"}

@@ -64,11 +64,14 @@ func (d *dialect) createKey(w http.ResponseWriter, r *http.Request, _ httprouter
 	if err != nil {
 		return err
 	}
-	// The original HashBin service offers keys with restricted rights, and ringbin does not. A client
-	// that asks for one must not get a key with all rights.
+	// This route creates only full-access keys. A client that asks for fewer rights must not get one.
+	const otherRoute = "POST /api/auth/credentials creates other kinds, such as hashbin-upload"
+	if rest.ValueOr(in.StringMember("api"), accounts.APIHashBin) != accounts.APIHashBin {
+		return storage.Invalid("hashbin.createKey", errcode.InvalidParameter, "api", "hashbin; "+otherRoute)
+	}
 	for _, limit := range []string{"scopes", "caveats"} {
 		if in.Has(limit) {
-			return storage.Invalid("hashbin.createKey", errcode.InvalidParameter, limit, "not supported, because a key has all permissions of its account; omit this field")
+			return storage.Invalid("hashbin.createKey", errcode.InvalidParameter, limit, "not supported, because this key has full access; "+otherRoute)
 		}
 	}
 	made, err := rest.CreateKey(d.s, r, c, c.Account, in, accounts.NewKey{API: accounts.APIHashBin})

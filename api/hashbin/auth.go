@@ -1,6 +1,7 @@
 package hashbin
 
 import (
+	"context"
 	"net/http"
 
 	"github.com/julienschmidt/httprouter"
@@ -11,14 +12,34 @@ import (
 	"ringbin/node/service/accounts"
 )
 
-// requireKey requires a valid API key, and counts the request against the rate limit of
-// the key.
+const invalidKey = "Invalid API key"
+
+// requireKey requires a valid full-access key.
 func (d *dialect) requireKey(h rest.CallerHandler) web.Handler {
+	return d.requireCaller(h, func(ctx context.Context, secret string) (accounts.Caller, error) {
+		c, err := d.s.Accounts.Authenticate(ctx, accounts.APIHashBin, secret)
+		return c, accounts.ExplainWrongKind(err, invalidKey, accounts.KindHashBinKey, secret)
+	})
+}
+
+// requireUploader requires a valid full-access or upload-only key.
+func (d *dialect) requireUploader(h rest.CallerHandler) web.Handler {
+	return d.requireCaller(h, func(ctx context.Context, secret string) (accounts.Caller, error) {
+		c, err := d.s.Accounts.AuthenticateUploader(ctx, secret)
+		if err == nil || accounts.KindOfSecret(secret) == accounts.KindUploadKey {
+			return c, err
+		}
+		return c, accounts.ExplainWrongKind(err, invalidKey, accounts.KindHashBinKey, secret)
+	})
+}
+
+// requireCaller requires a key that `authenticate` accepts, and counts the request against the rate limit of the key.
+func (d *dialect) requireCaller(h rest.CallerHandler, authenticate func(context.Context, string) (accounts.Caller, error)) web.Handler {
 	return func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
 		rest.AllowListedOrigin(d.s, w, r)
-		c, err := d.s.Accounts.Authenticate(r.Context(), accounts.APIHashBin, requestAPIKey(r))
+		c, err := authenticate(r.Context(), requestAPIKey(r))
 		if err != nil {
-			return rest.CountFailedAuth(d.s, w, r, accounts.ExplainWrongKind(err, "Invalid API key", accounts.KindHashBinKey, requestAPIKey(r)))
+			return rest.CountFailedAuth(d.s, w, r, err)
 		}
 		rate, err := d.s.Limits.AdmitCaller(c)
 		web.SetRateLimitHeaders(w.Header(), rate)
@@ -26,7 +47,8 @@ func (d *dialect) requireKey(h rest.CallerHandler) web.Handler {
 			return err
 		}
 		c.Facts = web.Facts(r, d.s)
-		return d.s.Accounts.AddPaymentLink(c, h(w, r, p, c))
+		err = h(w, r, p, c)
+		return c.HideAccount(d.s.Accounts.AddPaymentLink(c, err))
 	}
 }
 
@@ -57,7 +79,7 @@ func (d *dialect) requireKeyOrLogin(h rest.CallerHandler) web.Handler {
 func (d *dialect) allowAnonymous(h web.Handler) web.Handler {
 	return func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
 		if secret := requestAPIKey(r); secret != "" {
-			if c, err := d.s.Accounts.Authenticate(r.Context(), accounts.APIHashBin, secret); err == nil {
+			if c, err := d.s.Accounts.AuthenticateUploader(r.Context(), secret); err == nil {
 				rate, err := d.s.Limits.AdmitCaller(c)
 				web.SetRateLimitHeaders(w.Header(), rate)
 				if err != nil {

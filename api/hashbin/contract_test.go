@@ -23,7 +23,7 @@ func TestDocument(t *testing.T) {
 		"BucketDetails.lifecycle_rules", "BucketDetails.public_access_block", "BucketDetails.object_ownership",
 		"LifecycleRule.prefix", "LifecycleRule.tags", "LifecycleRule.size_greater_than", "LifecycleRule.size_less_than", "LifecycleRule.expire_days",
 		"LifecycleRule.expire_date", "LifecycleRule.noncurrent_days", "LifecycleRule.noncurrent_kept", "LifecycleRule.remove_delete_markers", "LifecycleRule.abort_upload_days",
-		"Credential.has_policy", "Policy.scopes", "Policy.expiring_buckets", "Policy.parent_policy", "Credential.imported",
+		"Credential.has_policy", "Credential.collection", "Policy.scopes", "Policy.expiring_buckets", "Policy.parent_policy", "Credential.imported",
 		"BucketDetails.shared", "BucketDetails.role", "BucketDetails.owner_email", "BucketDetails.people", "BucketDetails.transfer", "Group.accounts", "Group.buckets",
 		"Shown.unchanged", "Shown.content_gone",
 		"BucketDetails.owner_being_deleted", "Person.account_id", "Person.name", "Person.disabled", "Person.group_size", "Person.group_accounts",

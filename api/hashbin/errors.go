@@ -48,6 +48,7 @@ var messages = map[string]string{
 	errcode.AlreadyInitialized:    "The cluster already has or had accounts, so nothing was changed",
 	errcode.MaxCostExceeded:       "The upload would cost more than max_cost_cents",
 	errcode.ExpiryChanged:         "The upload's expiry differs from if_expires, so nothing was charged",
+	errcode.FilenameTaken:         "Another file or folder has this name, and an upload-only key cannot replace it: choose another name",
 	errcode.Conflict:              "The request conflicts with the current state",
 	errcode.PreconditionFailed:    "A precondition of the request failed",
 	errcode.PayloadTooLarge:       "The request body is too large",

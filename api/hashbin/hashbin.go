@@ -73,7 +73,7 @@ func (d *dialect) addAccountRoutes(rt *web.Router) {
 }
 
 func (d *dialect) addContentRoutes(rt *web.Router) {
-	rt.Handle(http.MethodPost, "/api/content", d.uploadLimit(), d.requireKey(d.upload))
+	rt.Handle(http.MethodPost, "/api/content", d.uploadLimit(), d.requireUploader(d.upload))
 	rt.Handle(http.MethodGet, "/api/content", web.NoBody, d.requireKey(d.listContent))
 	rt.Handle(http.MethodGet, "/api/files", web.NoBody, d.requireKey(d.listFiles))
 	rt.Handle(http.MethodGet, "/api/user/uploads", web.NoBody, d.requireKey(d.listUploads))

@@ -1627,7 +1627,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
 components:
   securitySchemes:
-    bearer: {type: http, scheme: bearer, description: "An API key. The scheme ApiKey is accepted as an alias of Bearer"}
+    bearer: {type: http, scheme: bearer, description: "A full-access key. POST /api/content and /api/uploads also accept an upload-only key, to which the balance reads 0. The scheme ApiKey is accepted as an alias of Bearer"}
     apiKey: {type: apiKey, in: header, name: X-API-Key}
   headers:
     Retry-After: {description: Whole seconds, schema: {type: integer, minimum: 0}}
@@ -1793,7 +1793,7 @@ components:
       additionalProperties: false
       properties:
         error: {type: string, minLength: 1, description: "A human-readable message"}
-        code: {type: string, enum: [idempotency_in_progress, email_taken, account_disabled, account_uses_sso, email_unverified, email_ambiguous, no_mail_server, no_site_url, mail_failed, already_initialized, max_cost_exceeded, expiry_changed, deposit_spent, conflict]}
+        code: {type: string, enum: [idempotency_in_progress, email_taken, account_disabled, account_uses_sso, email_unverified, email_ambiguous, no_mail_server, no_site_url, mail_failed, already_initialized, max_cost_exceeded, expiry_changed, filename_taken, deposit_spent, conflict]}
         details:
           type: object
     ErrorPreconditionFailed:
@@ -1955,12 +1955,13 @@ components:
       additionalProperties: false
       properties:
         id: {type: string, pattern: '^[A-Za-z0-9._@][A-Za-z0-9._@-]{2,127}$'}
-        kind: {type: string, enum: [hashbin_key, paste69_key, jsonbin_master_key, jsonbin_access_key, pastewizard_token, s3_key, identity, login_link, login]}
+        kind: {type: string, enum: [hashbin_key, hashbin_upload_key, paste69_key, jsonbin_master_key, jsonbin_access_key, pastewizard_token, s3_key, identity, login_link, login]}
         name: {type: string, description: Empty for logins}
         scopes: {type: array, items: {type: string}, description: "For PasteWizard tokens, JSONBin access keys and S3 keys"}
         buckets: {type: array, maxItems: 20, items: {type: string}, description: "For restricted S3 keys: BUCKET or BUCKET/PREFIX"}
         imported: {type: boolean, description: For S3 keys that come from MinIO}
         has_policy: {type: boolean, description: For S3 keys with a policy}
+        collection: {type: string, description: For JSONBin access keys that reach only this collection}
         token_id: {type: integer, format: int64, minimum: 1, nullable: true, description: What PasteWizard and its logs call a token}
         created: {type: string, pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$'}
         expires: {type: string, nullable: true, description: "Null: never", pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$'}
@@ -2211,7 +2212,7 @@ components:
       properties:
         id: {type: string, pattern: '^[A-Za-z0-9._@][A-Za-z0-9._@-]{2,127}$'}
         account_id: {type: string, maxLength: 64, pattern: '^user_', description: "Another account's, if a token with the scope admin created it"}
-        kind: {type: string, enum: [hashbin_key, paste69_key, jsonbin_master_key, jsonbin_access_key, pastewizard_token, s3_key, identity, login_link, login]}
+        kind: {type: string, enum: [hashbin_key, hashbin_upload_key, paste69_key, jsonbin_master_key, jsonbin_access_key, pastewizard_token, s3_key, identity, login_link, login]}
         name: {type: string}
         revoked: {type: boolean, description: "false: it is still valid"}
     Revocation:
@@ -2534,10 +2535,11 @@ components:
     CredentialWish:
       type: object
       properties:
-        api: {type: string, enum: [hashbin, paste69, jsonbin, jsonbin-access, pastewizard, s3, s3-policy], default: hashbin, description: jsonbin is the master key}
+        api: {type: string, enum: [hashbin, hashbin-upload, paste69, jsonbin, jsonbin-access, jsonbin-collection, pastewizard, s3, s3-policy], default: hashbin, description: "hashbin-upload only uploads, jsonbin is the master key, and jsonbin-collection is an access key for one collection"}
+        collection: {type: string, description: "Required for jsonbin-collection: the id of a collection of the account"}
         name: {type: string, description: Required except for jsonbin and pastewizard}
-        expiresInDays: {type: integer, minimum: 1, maximum: 1825, nullable: true, description: "For hashbin (default 365), paste69 and s3 (default never)"}
-        scopes: {type: array, items: {type: string}, description: "For s3, as in KeyWishOfOperator. For pastewizard: read, write. For jsonbin-access: create, read, update, delete"}
+        expiresInDays: {type: integer, minimum: 1, maximum: 1825, nullable: true, description: "For hashbin and hashbin-upload (default 365), paste69 and s3 (default never)"}
+        scopes: {type: array, items: {type: string}, description: "For s3, as in KeyWishOfOperator. For pastewizard: read, write. For jsonbin-access and jsonbin-collection: create, read, update, delete"}
         replace: {type: boolean, description: "For jsonbin: revoke the existing master key instead of failing with 409"}
         policy: {description: As in KeyWishOfOperator}
         access_key: {type: string, description: As in S3KeyWish}

@@ -5,6 +5,8 @@ import (
 
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
+	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -15,13 +17,15 @@ type permissions struct {
 		Create bool `json:"create"`
 		Read   bool `json:"read"`
 	} `json:"bins"`
+	CollectionID string `json:"collectionId,omitempty"`
 }
 
-func permissionsOf(rights []string) (p permissions) {
-	p.Bins.Update = slices.Contains(rights, meta.ScopeUpdate)
-	p.Bins.Delete = slices.Contains(rights, meta.ScopeDelete)
-	p.Bins.Create = slices.Contains(rights, meta.ScopeCreate)
-	p.Bins.Read = slices.Contains(rights, meta.ScopeRead)
+func permissionsOf(k accounts.AccessKey) (p permissions) {
+	p.CollectionID = k.Collection
+	p.Bins.Update = slices.Contains(k.Rights, meta.ScopeUpdate)
+	p.Bins.Delete = slices.Contains(k.Rights, meta.ScopeDelete)
+	p.Bins.Create = slices.Contains(k.Rights, meta.ScopeCreate)
+	p.Bins.Read = slices.Contains(k.Rights, meta.ScopeRead)
 	return p
 }
 
@@ -40,7 +44,7 @@ type accessKeyMade struct {
 }
 
 func renderNewAccessKey(k accounts.AccessKey) accessKeyMade {
-	return accessKeyMade{k.Key, permissionsOf(k.Rights), k.ID, onlyName{k.Name}}
+	return accessKeyMade{k.Key, permissionsOf(k), k.ID, onlyName{k.Name}}
 }
 
 func (c *call) listAccessKeys() error {
@@ -50,7 +54,7 @@ func (c *call) listAccessKeys() error {
 	keys, err := c.s.Accounts.AccessKeys(c.r.Context(), c.caller)
 	items := make([]accessKeyItem, len(keys))
 	for i, k := range keys {
-		items[i] = accessKeyItem{permissionsOf(k.Rights), k.ID, k.Key, onlyName{k.Name}}
+		items[i] = accessKeyItem{permissionsOf(k), k.ID, k.Key, onlyName{k.Name}}
 	}
 	return c.respond(items, err)
 }
@@ -58,21 +62,26 @@ func (c *call) listAccessKeys() error {
 // parseKeyName checks the name of an access key.
 func (c *call) parseKeyName(name string) error { return c.checkName(name, blankKeyName, "Key name") }
 
-// parseRights reads the rights of an access key from the body.
-func (c *call) parseRights() ([]string, error) {
+// readPermissions reads the rights of an access key, and its collection or "", from the body.
+func (c *call) readPermissions() (rights []string, collection string, err error) {
 	if err := c.requireJSONContentType(); err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	body, release, err := c.readBody("Payload", web.JSONMax)
 	defer release()
 	if err != nil {
-		return nil, badRequestError(invalidPayload)
+		return nil, "", badRequestError(invalidPayload)
 	}
-	rights, ok := parseRights(body)
+	rights, collection, ok := parsePermissions(body)
 	if !ok {
-		return nil, badRequestError(invalidPayload)
+		return nil, "", badRequestError(invalidPayload)
 	}
-	return rights, nil
+
+	// A node of 1.4.0 refuses the member, but would ignore the header and create a key for all bins.
+	if collection == "" && c.header("X-Collection-Id") != "" {
+		return nil, "", badRequestError("X-Collection-Id does not restrict an access key: send collectionId in the body, or remove the header")
+	}
+	return rights, collection, nil
 }
 
 func (c *call) createAccessKey() error {
@@ -83,11 +92,22 @@ func (c *call) createAccessKey() error {
 	if err := c.parseKeyName(name); err != nil {
 		return err
 	}
-	rights, err := c.parseRights()
+	rights, collection, err := c.readPermissions()
 	if err != nil {
 		return err
 	}
-	k, err := c.s.Accounts.CreateAccessKey(c.r.Context(), c.caller, name, rights)
+	if collection == "" {
+		k, err := c.s.Accounts.CreateAccessKey(c.r.Context(), c.caller, name, rights)
+		return c.respond(renderNewAccessKey(k), err)
+	}
+
+	k, err := c.s.Accounts.CreateCollectionKey(c.r.Context(), c.caller, name, rights, collection)
+	switch storage.CodeOf(err) {
+	case errcode.CollectionNotFound:
+		return badRequestError(noCollectionForBin)
+	case errcode.UpgradeUnfinished: // this API's 503 gives no reason
+		return badRequestError("An access key cannot have a collectionId until all members of the cluster are upgraded")
+	}
 	return c.respond(renderNewAccessKey(k), err)
 }
 
@@ -108,9 +128,12 @@ func (c *call) updateAccessKey() error {
 		}
 		rename = &name
 	}
-	rights, err := c.parseRights()
+	rights, collection, err := c.readPermissions()
 	if err != nil {
 		return err
+	}
+	if collection != "" && collection != k.Collection {
+		return badRequestError("The collectionId of an access key cannot be changed: create another key")
 	}
 	k, err = c.s.Accounts.UpdateAccessKey(c.r.Context(), c.caller, k.ID, rights, rename)
 	return c.respond(renderNewAccessKey(k), err)

@@ -2,6 +2,7 @@ package jsonbin
 
 import (
 	"fmt"
+	"strings"
 
 	"ringbin/api/web"
 	"ringbin/node/service/accounts"
@@ -125,10 +126,18 @@ func (c *call) rateLimitAnonymous() error {
 	return web.RateLimitAnonymous(c.r, c.s.Limits, c.s.Config().TrustedProxies)
 }
 
-// checkRight returns an error if the caller's key lacks a right.
+// checkRight returns an error if the caller's key lacks a right, or would create a bin outside its collection.
 func (c *call) checkRight(right string) error {
-	if c.caller.CanBins(right) {
-		return nil
+	const op = "jsonbin.checkRight"
+	if !c.caller.CanBins(right) {
+		return &storage.Error{Op: op, Kind: storage.KindForbidden, Text: fmt.Sprintf(lacksPermission, right)}
 	}
-	return &storage.Error{Op: "jsonbin.checkRight", Kind: storage.KindForbidden, Text: fmt.Sprintf(lacksPermission, right)}
+
+	if right == meta.ScopeCreate && !c.caller.ReachesCollection(strings.ToLower(c.header("X-Collection-Id"))) {
+		return &storage.Error{
+			Op: op, Kind: storage.KindForbidden,
+			Text: "X-Access-Key can create bins only in its collection: send X-Collection-Id: " + c.caller.Collection(),
+		}
+	}
+	return nil
 }

@@ -2,6 +2,7 @@ package jsonbin
 
 import (
 	"regexp"
+	"strings"
 
 	"ringbin/api/web/rawjson"
 	"ringbin/storage/meta"
@@ -14,36 +15,52 @@ var (
 	lastComma = regexp.MustCompile(`,(\s*\})`)
 )
 
-// parseRights parses the permissions of a new access key from a body of the form {"bins": {...}}, whose inner object
-// has exactly four booleans. It accepts unquoted names and trailing commas, because JSONBin's documentation uses them.
-func parseRights(body []byte) (rights []string, ok bool) {
+// parsePermissions parses the permissions of an access key from a body of the form {"bins": {...}}, which may also have
+// a collectionId. It accepts unquoted names and trailing commas, because JSONBin's documentation uses them.
+func parsePermissions(body []byte) (rights []string, collection string, ok bool) {
 	body = bareName.ReplaceAll(body, []byte(`$1"$2"$3`))
 	text, ok := rawjson.Compact(lastComma.ReplaceAll(body, []byte("$1")))
 	if !ok {
-		return nil, false
+		return nil, "", false
 	}
-	seen := map[string]bool{}
-	for outer := range rawjson.Children(text, rawjson.Span{End: len(text)}) {
-		if !outer.IsNamed("bins") || seen["bins"] || text[outer.Start] != '{' {
-			return nil, false
+
+	hasRights := false
+	for member := range rawjson.Children(text, rawjson.Span{End: len(text)}) {
+		switch {
+		case member.IsNamed("bins") && !hasRights && text[member.Start] == '{':
+			rights, ok = parseRights(text, member.Span)
+			hasRights = true
+		case member.IsNamed("collectionId") && collection == "" && text[member.Start] == '"':
+			collection = strings.ToLower(rawjson.Unquote(text[member.Start:member.End]))
+			ok = isID(collection)
+		default:
+			ok = false
 		}
-		seen["bins"] = true
-		for one := range rawjson.Children(text, outer.Span) {
-			name, value := rawjson.Unquote(one.Name), string(text[one.Start:one.End])
-			if seen[name] || !isAccessRightName(name) || value != "true" && value != "false" {
-				return nil, false
-			}
-			seen[name] = true
-			if value == "true" {
-				rights = append(rights, name)
-			}
+		if !ok {
+			return nil, "", false
 		}
 	}
-	return rights, len(seen) == payloadMembers
+	return rights, collection, hasRights
 }
 
-// payloadMembers is the number of members in a valid body for an access key: "bins" and the four rights.
-const payloadMembers = 5
+// parseRights returns the true members of an object that must have exactly the four rights as booleans.
+func parseRights(text []byte, object rawjson.Span) (rights []string, ok bool) {
+	seen := map[string]bool{}
+	for one := range rawjson.Children(text, object) {
+		name, value := rawjson.Unquote(one.Name), string(text[one.Start:one.End])
+		if seen[name] || !isAccessRightName(name) || value != "true" && value != "false" {
+			return nil, false
+		}
+		seen[name] = true
+		if value == "true" {
+			rights = append(rights, name)
+		}
+	}
+	return rights, len(seen) == rightsCount
+}
+
+// rightsCount is the number of rights that an access key can have.
+const rightsCount = 4
 
 func isAccessRightName(name string) bool {
 	switch name {

@@ -16,7 +16,7 @@ func TestRights(t *testing.T) {
 		`{"bins":{"read":false,"update":false,"delete":false,"create":false}}`:   "",
 		`{"\u0062ins":{"read":true,"update":false,"delete":false,create:true},}`: "create read",
 	} {
-		rights, ok := parseRights([]byte(body))
+		rights, _, ok := parsePermissions([]byte(body))
 		slices.Sort(rights)
 		if !ok || strings.Join(rights, " ") != want {
 			t.Errorf("%s: %v %t", body, rights, ok)
@@ -33,24 +33,28 @@ func TestRights(t *testing.T) {
 		`{"bins":{"read":true,"update":true,"delete":true,"create":true,"read":true}}`,
 		`{"bins":{"read":true,"update":true,"delete":true,"create":true},"x":1}`,
 		`{"bins":{"read":true,"update":true,"delete":true,"create":true},"bins":{"read":true,"update":true,"delete":true,"create":true}}`,
+		`{"collectionId":"0123456789abcdef01234567"}`,
+		`{"bins":{"read":true,"update":true,"delete":true,"create":true},"collectionId":""}`,
+		`{"bins":{"read":true,"update":true,"delete":true,"create":true},"collectionId":null}`,
+		`{"bins":{"read":true,"update":true,"delete":true,"create":true},"collectionId":"scores"}`,
 		`{'bins':{'read':true,'update':true,'delete':true,'create':true}}`,
 		`{"bins":{"read":true,"update":true,"delete":true,"create":true,,}}`,
 		`{,"bins":{"read":true,"update":true,"delete":true,"create":true}}`,
 		`{"bins":{"read":true "update":true,"delete":true,"create":true}}`,
 		"{// no\nbins:{read:true,update:true,delete:true,create:true}}",
 	} {
-		if rights, ok := parseRights([]byte(body)); ok {
+		if rights, _, ok := parsePermissions([]byte(body)); ok {
 			t.Errorf("%s gives %v", body, rights)
 		}
 	}
 }
 
-// FuzzRights compares parseRights with encoding/json for bodies that both accept.
+// FuzzRights compares parsePermissions with encoding/json for bodies that both accept.
 func FuzzRights(f *testing.F) {
 	f.Add([]byte(`{"bins":{"read":true,"update":false,"delete":true,"create":true}}`))
 	f.Add([]byte("{bins:{read:true,update:false,delete:true,create:true,}}"))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		rights, ok := parseRights(body)
+		rights, _, ok := parsePermissions(body)
 		var v map[string]map[string]bool
 		if err := json.Unmarshal(body, &v); err != nil || !ok {
 			return

@@ -54,7 +54,11 @@ const (
 // explainRefusedKey returns the message for a key that opened no session. It depends only on the form of the key.
 func explainRefusedKey(key string) string {
 	kind := accounts.KindOfSecret(key)
-	if !slices.Contains([]accounts.KeyKind{accounts.KindS3Key, accounts.KindAdminToken, accounts.KindBackupToken, accounts.KindPaymentToken}, kind) {
+	if kind == accounts.KindMasterKey {
+		return keyRefused + ", or be restricted to a collection"
+	}
+	opensNone := []accounts.KeyKind{accounts.KindS3Key, accounts.KindUploadKey, accounts.KindAdminToken, accounts.KindBackupToken, accounts.KindPaymentToken}
+	if !slices.Contains(opensNone, kind) {
 		return keyRefused
 	}
 	lead := "Cannot log in: "

@@ -9,6 +9,7 @@ func DescribeKeyKind(kind accounts.KeyKind) (use, api string) {
 		accounts.KindMasterKey: {"JSON master key", "JSONBin"}, accounts.KindAccessKey: {"JSON access key", "JSONBin"},
 		accounts.KindToken: {"secret pastes", "PasteWizard"}, accounts.KindS3Key: {"buckets", "S3"}, accounts.KindLogin: {"login", ""},
 		accounts.KindIdentity: {"login with full access", "OpenID Connect"}, accounts.KindLoginLink: {"login with full access", "one-time link"},
+		accounts.KindUploadKey: {"upload only", "HashBin"},
 	}[kind]
 	return words[0], words[1]
 }

@@ -72,7 +72,7 @@ func addValidationAndCompletion(cmd *cobra.Command) {
 }
 
 // apis are the names of the HTTP APIs for which there are keys.
-var apis = []string{accounts.APIHashBin, accounts.APIPaste69, accounts.APIJSONBin, accounts.APIPasteWizard, meta.APIS3}
+var apis = []string{accounts.APIHashBin, meta.APIUpload, accounts.APIPaste69, accounts.APIJSONBin, accounts.APIPasteWizard, meta.APIS3}
 
 // flagValues maps each option that has a fixed set of values to those values, for shell completion.
 var flagValues = map[string][]string{

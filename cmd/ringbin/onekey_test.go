@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -55,6 +56,7 @@ func TestOneKeyIsEnough(t *testing.T) {
 		{"pastes", usePastes},
 		{"notes", useNotes},
 		{"keys", createKeys},
+		{"restricted keys", useRestrictedKeys},
 		{"policies", usePolicies},
 		{"team", workAsTeam},
 		{"spellings", useOtherSpellings},
@@ -176,6 +178,29 @@ func createKeys(r userRig) {
 	same(t, "master keys", strings.Count(r.ok("", "key", "list", "--all"), "jsonbin_master_key"), 1)
 }
 
+// useRestrictedKeys follows the guide's section on keys for CI jobs and browsers.
+func useRestrictedKeys(r userRig) {
+	ci := "--key=" + r.ok("", "key", "create", "--api=hashbin-upload", "--name=ci")
+	dist := fileSet{"app.txt": strings.Repeat("built ", 100)}.write(r.t)
+	r.ok("", "put", ci, "--name=builds/1041", dist)
+	r.ok("", "put", ci, "--name=builds/1041", dist)
+	contains(r.t, r.ok("", "ls", "builds/1041"), "app.txt")
+
+	changed := fileSet{"app.txt": strings.Repeat("other ", 100)}.write(r.t)
+	r.fails(exitcode.Refused, "another name", "put", ci, "--name=builds/1041", changed)
+	for _, command := range []string{"ls", "balance", "rm builds/1041/app.txt", "key create --name=wide"} {
+		r.fails(exitcode.Denied, "an upload-only key", append(strings.Fields(command), ci)...)
+	}
+
+	created := r.send(http.MethodPost, "/v3/c", "", "X-Master-Key", r.key, "X-Collection-Name", "scores")
+	collection := regexp.MustCompile(`[0-9a-f]{24}`).FindString(created)
+	r.ok("", "key", "create", "--api=jsonbin-access", "--name=game", "--collection="+collection, "--scopes=read,update")
+	contains(r.t, r.ok("", "key", "list", "--all"), "hashbin_upload_key")
+	contains(r.t, r.ok("", "key", "list", "--all"), "jsonbin_access_key:"+collection)
+	r.fails(exitcode.Usage, "is empty", "key", "create", "--api=jsonbin-access", "--name=wide", "--collection=")
+	r.fails(exitcode.Usage, "applies only", "key", "create", "--name=wide", "--collection="+collection)
+}
+
 // sendWrongKinds sends a real and a guessed key of each kind to every API that takes another kind.
 func sendWrongKinds(r userRig) {
 	create := func(api string) string { return r.ok("", "key", "create", "--name=x", "--api="+api) }
@@ -210,13 +235,15 @@ func sendWrongKinds(r userRig) {
 	contains(r.t, r.send(http.MethodGet, "/api/v1/tokens.php", "", "Authorization", "Account "+r.key), "Insufficient scope")
 }
 
-func (r userRig) send(method, path, body, header, value string) string {
+func (r userRig) send(method, path, body string, header ...string) string {
 	r.t.Helper()
 	req, err := http.NewRequestWithContext(r.t.Context(), method, r.base+path, strings.NewReader(body))
 	if err != nil {
 		r.t.Fatal(err)
 	}
-	req.Header.Set(header, value)
+	for pair := range slices.Chunk(header, 2) {
+		req.Header.Set(pair[0], pair[1])
+	}
 	resp, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Do(req)
 	if err != nil {
 		r.t.Fatal(err)

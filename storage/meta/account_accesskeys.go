@@ -45,6 +45,8 @@ type CreateAccessKey struct {
 	Hash    [32]byte `cbor:"4,keyasint"` // SHA-256 of the key
 	Sealed  []byte   `cbor:"5,keyasint"` // the key itself, encrypted, so that its owner can see it again
 	Scopes  []string `cbor:"6,keyasint,omitempty"`
+
+	Collection string `cbor:"7,keyasint,omitempty"` // see [Key].Collection
 }
 
 // UpdateAccessKey changes the fields that are not nil; applying it returns a [Key].
@@ -113,8 +115,12 @@ func (t *tx) setMasterKey(h Header, c SetMasterKey) Key {
 func (t *tx) createAccessKey(h Header, c CreateAccessKey) Key {
 	requireOwnAccount(h, c.Account)
 	checkScopesAndSecret(c.Scopes, c.Sealed)
+	if c.Collection != "" {
+		t.requireCollection(c.Account, c.Collection)
+	}
 	k, has := t.assignBinKeyID(Key{
 		Account: c.Account, Name: c.Name, Hash: c.Hash, Scopes: c.Scopes, Sealed: c.Sealed, CreatedWith: t.creatorKeyID(h),
+		Collection: c.Collection,
 	}, c.Random)
 	limit := cmp.Or(t.cache.settings.JSONBin.AccessKeysMax, AccessKeysMax)
 	if int64(len(filterAccessKeys(liveKeys(t, c.Account, APIJSONBin, 0)))) >= limit {

@@ -81,7 +81,7 @@ type CommitUpload struct {
 type UploadResult struct {
 	CID          storage.CID `cbor:"1,keyasint"`
 	CostCents    int64       `cbor:"2,keyasint"`
-	BalanceCents int64       `cbor:"3,keyasint"` // balance of the account after the charge
+	BalanceCents int64       `cbor:"3,keyasint"` // balance of the account after the charge; 0 for an upload-only key
 	Existing     bool        `cbor:"4,keyasint"` // the account had uploaded the content before, and that upload had not expired
 	Uploaded     int64       `cbor:"5,keyasint"`
 	Expires      int64       `cbor:"6,keyasint"`
@@ -110,6 +110,11 @@ func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 	requireOwnAccount(h, c.Account)
 	refuseInvalidIf(c.Days < 1 || c.Days > daysAheadMax, "days", "1 to 36500")
 	old, held := t.findUploadToReplace(c.CID, c.Account) // first, because it can change the account
+	onlyAdds := t.sendingKey(h).API == APIUpload
+	if onlyAdds { // such a key changes neither the name, the type nor the renewal of an existing upload
+		requireFilenameFree(t, c.Account, c.Filename, c.CID)
+		c.TypeDeclared, old.Ended = false, endedRenewal{}
+	}
 	a, ok := t.accountForQuota(c.Account)
 	refuseMissingIf(!ok)
 	a.requireNotDeleted()
@@ -152,6 +157,9 @@ func (t *tx) commitUpload(h Header, c CommitUpload) UploadResult {
 	}
 	r := UploadResult{
 		CID: c.CID, CostCents: cost, BalanceCents: a.BalanceCents, Existing: live, Uploaded: next.Uploaded, Expires: next.Expires,
+	}
+	if onlyAdds {
+		r.BalanceCents = 0
 	}
 	if c.Filename != "" {
 		r.Filename = c.Filename

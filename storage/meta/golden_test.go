@@ -273,6 +273,7 @@ var laterFields = map[string]Command{
 	"AdmitIdentity.RolesUnknown":             AdmitIdentity{Issuer: "i", Subject: "s", RolesUnknown: true},
 	"CommitUpload.Resumable":                 CommitUpload{Account: "acc_1", CID: sized(5, 'x'), Days: 30, EntryID: "txn_8", Resumable: "upload1"},
 	"CommitUpload.CostMax":                   CommitUpload{Account: "acc_1", CID: sized(5, 'x'), Days: 30, EntryID: "txn_8", CostMax: new(int64(3))},
+	"CreateAccessKey.Collection":             CreateAccessKey{Account: "acc_1", Name: "web", Sealed: []byte{1}, Collection: "0123456789abcdef01234567"},
 	"SetSettings.Patch.KeysMax":              SetSettings{Patch: SettingsPatch{KeysMax: new(int64(500))}},
 	"SetSettings.Patch.SingleNodeOK":         SetSettings{Patch: SettingsPatch{SingleNodeOK: new(true)}},
 	"CreateS3Key.Policy":                     CreateS3Key{ID: "minio-nas", Account: "acc_1", Name: "nas", Sealed: []byte{1}, Policy: goldenKeyPolicy()},
@@ -426,6 +427,7 @@ var laterInValues = map[string]bool{
 	"RaiseLevel.VolumeBytes": true, "KeyRequest.Bound": true, // in TestGoldenRaiseLevelWithVolume and TestGoldenBoundKeyRequest
 
 	"Key.Imported": true, "Redeemed.Key.Imported": true, "Bucket.GuestsIndexed": true, "Bucket.Members": true, "Bucket.Transfer": true, // in TestGoldenTeams
+	"Key.Collection": true, "Redeemed.Key.Collection": true, // in TestGoldenKeyCollection
 	"Key.RevokedImports": true, "Redeemed.Key.RevokedImports": true, // in TestGoldenRevokedImports
 	"SetKeyPolicy.Policy.Statements[0].Implies": true, "ImportS3Key.Imported.Inherited.Statements[0].Implies": true, // in TestGoldenImpliedRights
 	"ImportS3Key.Key": true, "Settings.KeysMax": true, "Settings.SingleNodeOK": true,

@@ -89,6 +89,10 @@ type Key struct {
 
 	// RevokedImports has the hashes of the imported secrets of this id that were revoked or rotated, the newest last, from Level7 on.
 	RevokedImports [][32]byte `cbor:"19,keyasint,omitempty"`
+
+	// Collection restricts a JSONBin access key to the bins of one collection, from Level8 on. It stays if the collection is
+	// deleted, so that the key then reaches no bin.
+	Collection string `cbor:"20,keyasint,omitempty"`
 }
 
 // Plain marks the type as safe to cache; see [table.Plain].

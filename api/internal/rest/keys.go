@@ -23,10 +23,11 @@ type NewKeyJSON struct {
 	Expires *string `json:"expires"` // null: never, which is possible only for keys of other APIs
 }
 
-// CreateKey creates a key for an account. It reads the new key's name and lifetime from the request's
+// CreateKey creates a key for an account. It reads the new key's name, lifetime and collection from the request's
 // body, `in`. The caller sets the new key's other properties in k.
 func CreateKey(s *node.Service, r *http.Request, c accounts.Caller, account string, in *web.Object, k accounts.NewKey) (NewKeyJSON, error) {
 	name, days, until := in.StringMember("name"), in.IntMember("expiresInDays"), in.StringMember("expires_at")
+	k.Collection = ValueOr(in.StringMember("collection"), "")
 	if err := in.Err(); err != nil {
 		return NewKeyJSON{}, err
 	}
@@ -85,12 +86,14 @@ type credentialJSON struct {
 	// CreatedWith is the id of the key that was used to create this key or to start this login. It
 	// is null if the operator created the key, or if the origin is unknown.
 	CreatedWith *string `json:"created_with"`
+	Collection  string  `json:"collection,omitempty"` // the collection that a JSONBin access key is restricted to, if any
 }
 
 func renderCredential(c accounts.Credential) credentialJSON {
 	shown := credentialJSON{
 		ID: c.ID, Kind: c.Kind, Name: c.Name, Scopes: c.Scopes, Buckets: c.Buckets, TokenID: web.OrNull(c.Token), Created: FormatTime(c.Created),
 		Expires: FormatTimeOrNull(c.Expires), CreatedWith: web.OrNull(c.CreatedWith), HasPolicy: c.HasPolicy, Imported: c.Imported,
+		Collection: c.Collection,
 	}
 	if shown.Scopes == nil {
 		shown.Scopes = []string{}

@@ -31,6 +31,9 @@ func describeKey(c accounts.Credential) string {
 	if len(c.Buckets) > 0 {
 		name += " · only " + strings.Join(c.Buckets, ", ")
 	}
+	if c.Collection != "" {
+		name += " · only the collection " + c.Collection
+	}
 	if api != "" {
 		name += " · " + api
 	}
@@ -47,6 +50,7 @@ var keyChoices = []keyChoice{
 	{"access", "JSON", "to read your bins, or also to update them", "JSONBin access key"},
 	{accounts.APIJSONBin, "All JSON", "to create and delete bins as well", "JSONBin master key"},
 	{accounts.APIPasteWizard, "Secret pastes", "for password-protected and burn-after-read pastes", "PasteWizard token"},
+	{meta.APIUpload, "Upload only", "for CI jobs and web pages; cannot list, replace or delete files", "HashBin upload key"},
 	{accounts.APIHashBin, "Full access", "for the ringbin command and this dashboard; can create other keys", "HashBin key"},
 }
 
@@ -90,7 +94,7 @@ func (k keyRow) IsMaster() bool { return k.Kind == accounts.KindMasterKey }
 func (k keyRow) Badge() string {
 	return cmp.Or(map[accounts.KeyKind]string{
 		accounts.KindHashBinKey: "ALL", accounts.KindPaste69Key: "TXT", accounts.KindMasterKey: "JSON",
-		accounts.KindAccessKey: "JSON", accounts.KindToken: "SEC", accounts.KindS3Key: "S3",
+		accounts.KindAccessKey: "JSON", accounts.KindToken: "SEC", accounts.KindS3Key: "S3", accounts.KindUploadKey: "UP",
 	}[k.Kind], "KEY")
 }
 
@@ -156,8 +160,7 @@ func (d *Dashboard) createKey(v *forms.Visit) error {
 	case accounts.APIJSONBin:
 		secret, err = d.createMasterKey(v)
 	case "access":
-		rights := strings.Split(cmp.Or(v.Field("json_permissions"), defaultJSONPermissions), ",")
-		_, secret, err = d.s.Accounts.CreateKey(ctx, v.Caller, v.Caller.Account, accounts.NewKey{API: accounts.APIJSONBinAccess, Name: name, Scopes: rights})
+		_, secret, err = d.s.Accounts.CreateKey(ctx, v.Caller, v.Caller.Account, typedAccessKey(v))
 	default:
 		k := accounts.NewKey{API: api, Name: name}
 		if k.Buckets, err = d.parseKeyLimits(v); err != nil {
@@ -191,6 +194,16 @@ func (d *Dashboard) createKey(v *forms.Visit) error {
 	return v.Done("Created the key" + quoteName(strings.TrimSpace(name)))
 }
 
+// typedAccessKey returns the JSONBin access key that the form asks for.
+func typedAccessKey(v *forms.Visit) accounts.NewKey {
+	k := accounts.NewKey{API: accounts.APIJSONBinAccess, Name: v.Field("name"), Collection: strings.TrimSpace(v.Field("collection"))}
+	k.Scopes = strings.Split(cmp.Or(v.Field("json_permissions"), defaultJSONPermissions), ",")
+	if k.Collection != "" {
+		k.API = accounts.APIJSONBinCollection
+	}
+	return k
+}
+
 // defaultJSONPermissions are those of a new JSONBin access key, as the form sends them.
 const defaultJSONPermissions = meta.ScopeRead + "," + meta.ScopeUpdate
 
@@ -203,6 +216,8 @@ func checkKeyOptions(v *forms.Visit) error {
 		return invalidFormError("The S3 options apply only to keys for buckets: choose “Buckets”, or reset these options", nil)
 	case api != "access" && cmp.Or(v.Field("json_permissions"), defaultJSONPermissions) != defaultJSONPermissions:
 		return invalidFormError("The JSON permissions apply only to keys of the type “JSON”: choose that type, or reset the permissions", nil)
+	case api != "access" && strings.TrimSpace(v.Field("collection")) != "":
+		return invalidFormError("A collection applies only to keys of the type “JSON”: choose that type, or clear the collection", nil)
 	case v.Field("days") != "" && (api == accounts.APIPasteWizard || api == accounts.APIJSONBin || api == "access"):
 		return invalidFormError("Keys for JSON and secret pastes cannot expire: set “Expires after” to “Default”", nil)
 	}

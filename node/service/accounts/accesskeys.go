@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"regexp"
 	"slices"
 
 	"ringbin/cluster"
@@ -36,8 +37,10 @@ func (c Caller) CanBins(right string) bool {
 	return c.Master || c.rights&rightsFromScopes([]string{right}) != 0
 }
 
-// OwnsBin reports whether a bin belongs to the caller's account.
-func (c Caller) OwnsBin(b meta.Bin) bool { return c.Account != "" && c.Account == b.Account }
+// OwnsBin reports whether a bin belongs to the caller's account. To a key for one collection, all other bins are a stranger's.
+func (c Caller) OwnsBin(b meta.Bin) bool {
+	return c.Account != "" && c.Account == b.Account && c.ReachesCollection(b.Collection)
+}
 
 // RequireMasterKey returns KindUnauthenticated (auth_missing) unless the caller used a
 // master key.
@@ -200,11 +203,13 @@ type AccessKey struct {
 	Key     string // the secret itself; empty where it is not shown
 	Rights  []string
 	Created int64
+
+	Collection string // the id of the only collection that it reaches; "": it reaches all bins
 }
 
 // accessKeyWithoutSecret returns an access key without its secret.
 func accessKeyWithoutSecret(k meta.Key) AccessKey {
-	return AccessKey{ID: k.ID, Name: k.Name, Rights: k.Scopes, Created: k.Created}
+	return AccessKey{ID: k.ID, Name: k.Name, Rights: k.Scopes, Created: k.Created, Collection: k.Collection}
 }
 
 // accessKeyWithSecret returns an access key with its secret.
@@ -267,6 +272,22 @@ func (s *Service) findAccessKey(ctx context.Context, op string, c Caller, id str
 // CreateAccessKey makes an access key for the caller's account. It returns KindForbidden
 // (access_key_limit; Details limit) if the account has the maximum number of keys.
 func (s *Service) CreateAccessKey(ctx context.Context, c Caller, name string, rights []string) (AccessKey, error) {
+	return s.createAccessKey(ctx, c, name, rights, "")
+}
+
+// collectionIDForm matches the id of a collection.
+var collectionIDForm = regexp.MustCompile(`^[0-9a-f]{24}$`)
+
+// CreateCollectionKey is [Service.CreateAccessKey] for a key that reaches only the bins of one collection. It returns
+// KindNotFound (collection_not_found) if the account has no collection with that id.
+func (s *Service) CreateCollectionKey(ctx context.Context, c Caller, name string, rights []string, collection string) (AccessKey, error) {
+	if !collectionIDForm.MatchString(collection) {
+		return AccessKey{}, &storage.Error{Op: "accounts.CreateCollectionKey", Kind: storage.KindNotFound, Code: errcode.CollectionNotFound}
+	}
+	return s.createAccessKey(ctx, c, name, rights, collection)
+}
+
+func (s *Service) createAccessKey(ctx context.Context, c Caller, name string, rights []string, collection string) (AccessKey, error) {
 	if err := RequireMasterKey("accounts.CreateAccessKey", c); err != nil {
 		return AccessKey{}, err
 	}
@@ -276,7 +297,9 @@ func (s *Service) CreateAccessKey(ctx context.Context, c Caller, name string, ri
 	}
 	secret := randomBinKey()
 	hash := sha256.Sum256([]byte(secret))
-	cmd := meta.CreateAccessKey{Account: c.Account, Name: name, Hash: hash, Sealed: EncryptKey(sealer, c.Account, hash, secret), Scopes: rights}
+	cmd := meta.CreateAccessKey{
+		Account: c.Account, Name: name, Hash: hash, Sealed: EncryptKey(sealer, c.Account, hash, secret), Scopes: rights, Collection: collection,
+	}
 	k, err := ids.CreateWithRandomBits(func(random meta.RandomID) (meta.Key, error) {
 		cmd.Random = random
 		return SubmitWithKey[meta.Key](ctx, s.state, c, cmd)
@@ -306,9 +329,17 @@ func (s *Service) createOwnAccessKey(ctx context.Context, c Caller, k NewKey) (m
 	if len(k.Scopes) > 0 {
 		rights = slices.DeleteFunc(slices.Clone(allRights), func(right string) bool { return !slices.Contains(k.Scopes, right) })
 	}
-	made, err := s.CreateAccessKey(ctx, c, name, rights)
-	if storage.CodeOf(err) == errcode.AccessKeyLimit { // CreateKey has one code for all limits
+	var made AccessKey
+	if k.API == APIJSONBinCollection {
+		made, err = s.CreateCollectionKey(ctx, c, name, rights, k.Collection)
+	} else {
+		made, err = s.CreateAccessKey(ctx, c, name, rights)
+	}
+	switch storage.CodeOf(err) {
+	case errcode.AccessKeyLimit: // CreateKey has one code for all limits
 		err = &storage.Error{Op: op, Kind: storage.KindInvalid, Code: errcode.KeyLimitReached, Text: "The account has reached its limit of JSONBin access keys. Revoke one first"}
+	case errcode.CollectionNotFound:
+		err = storage.Invalid(op, errcode.InvalidParameter, "collection", "the ID of one of the account's collections")
 	}
 	return meta.Key{ID: made.ID, Name: made.Name, Created: made.Created}, made.Key, err
 }

@@ -40,6 +40,9 @@ type Caller struct {
 	Master bool
 	rights binRights
 
+	collection  string // see [Caller.Collection]
+	uploadsOnly bool
+
 	objects   *meta.ObjectRights // set for keys of S3 and HashBin, and for logins that may use buckets
 	policy    *meta.KeyPolicy
 	imported  *meta.ImportedKey
@@ -88,6 +91,7 @@ type secretForm struct {
 // characters. Keys of JSONBin have another format.
 var secretForms = map[string]secretForm{
 	APIHashBin:     {prefix: "hb_live_", symbols: 32},
+	meta.APIUpload: {prefix: "hb_upload_", symbols: 32},
 	APIPaste69:     {prefix: "p69_", symbols: 60},
 	APIPasteWizard: {prefix: "pw_", symbols: 43},
 }

@@ -29,6 +29,8 @@ type Credential struct {
 	// CreatedWith is the id of the key that created this key, directly or through a login session. For a login, it is
 	// the key that the user logged in with. It is empty if the operator created the key, or if the creator is unknown.
 	CreatedWith string
+	// Collection is the id of the collection to which a JSONBin access key is restricted, if any.
+	Collection string
 }
 
 // createdMax limits how many of the keys that a credential created are listed, or revoked with it, in one request.
@@ -38,7 +40,7 @@ func (s *Service) credentialOf(k meta.Key) Credential {
 	c := Credential{
 		ID: k.ID, Account: k.Account, Kind: keyKindOf(k), Name: k.Name, Token: k.Number, Created: k.Created, Expires: k.Expires,
 		LastUsed: max(k.LastUsed, s.counts.LastUse(k.ID)), CreatedWith: k.CreatedWith, Buckets: k.Buckets, HasPolicy: k.Policy != nil,
-		Imported: k.Imported != nil,
+		Imported: k.Imported != nil, Collection: k.Collection,
 	}
 	if c.Kind == KindToken || c.Kind == KindAccessKey || c.Kind == KindS3Key {
 		c.Scopes = k.Scopes

@@ -7,6 +7,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/storage"
+	"ringbin/storage/meta"
 )
 
 // Kinds of secrets that belong to no account.
@@ -23,7 +24,7 @@ var s3KeyForm = regexp.MustCompile(fmt.Sprintf(`^(?:%s[A-Z2-7]{%d}(?:[ :]\S+)?|[
 func KindOfSecret(secret string) KeyKind {
 	for prefix, kind := range map[string]KeyKind{
 		secretForms[APIHashBin].prefix: KindHashBinKey, secretForms[APIPaste69].prefix: KindPaste69Key,
-		secretForms[APIPasteWizard].prefix: KindToken, binKeyPrefix: KindMasterKey,
+		secretForms[APIPasteWizard].prefix: KindToken, binKeyPrefix: KindMasterKey, secretForms[meta.APIUpload].prefix: KindUploadKey,
 		cluster.AdminTokenPrefix: KindAdminToken, cluster.BackupTokenPrefix: KindBackupToken, paymentTokenForm.prefix: KindPaymentToken,
 	} {
 		if strings.HasPrefix(secret, prefix) {
@@ -44,6 +45,7 @@ func IsFullAccessKey(secret string) bool {
 // kindHelp has the name of each kind of secret in messages, and the command that creates it.
 var kindHelp = map[KeyKind]struct{ name, command string }{
 	KindHashBinKey:   {"a full-access (HashBin) key", "ringbin key create --api hashbin --name NAME"},
+	KindUploadKey:    {"an upload-only key", "ringbin key create --api " + meta.APIUpload + " --name NAME"},
 	KindPaste69Key:   {"a Paste69 key", "ringbin key create --api paste69 --name NAME"},
 	KindMasterKey:    {"a JSONBin key", "ringbin key create --api jsonbin"},
 	KindAccessKey:    {"a JSONBin access key", "ringbin key create --api " + APIJSONBinAccess + " --name NAME"},

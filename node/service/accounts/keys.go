@@ -35,6 +35,7 @@ type NewKey struct {
 	Scopes        []string
 	RatePerMinute *int64 // nil: the API's default
 	Replace       bool   // the owner confirms that a JSONBin master key replaces the existing one
+	Collection    string // the id of a collection, for APIJSONBinCollection
 
 	// The fields below are only for keys of S3.
 
@@ -98,11 +99,8 @@ func (s *Service) CreateKey(ctx context.Context, c Caller, account string, k New
 	if err := requireKeyManager(op, c, account); err != nil {
 		return meta.Key{}, "", err
 	}
-	if k.API != meta.APIS3 && k.Policy != nil {
-		return meta.Key{}, "", storage.Invalid(op, errcode.InvalidParameter, "api", "s3, for a key with a policy")
-	}
-	if k.API != meta.APIS3 && (k.AccessKey != "" || k.Secret != "" || len(k.Buckets) > 0) {
-		return meta.Key{}, "", storage.Invalid(op, errcode.InvalidParameter, "api", "s3, for a key with access_key, secret or buckets")
+	if err := k.checkRestrictions(op); err != nil {
+		return meta.Key{}, "", err
 	}
 	if !c.Operator {
 		if err := k.checkOwnerOptions(op); err != nil {
@@ -112,7 +110,7 @@ func (s *Service) CreateKey(ctx context.Context, c Caller, account string, k New
 	switch k.API {
 	case APIJSONBin:
 		return s.createMasterKey(ctx, c, account, k)
-	case APIJSONBinAccess:
+	case APIJSONBinAccess, APIJSONBinCollection:
 		return s.createOwnAccessKey(ctx, c.asLogin(), k)
 	case APIPasteWizard:
 		return s.createTokenKey(ctx, c.asLogin(), account, k)
@@ -129,7 +127,7 @@ func (s *Service) CreateKey(ctx context.Context, c Caller, account string, k New
 	}
 	form, ok := secretForms[k.API]
 	if !ok {
-		return meta.Key{}, "", storage.Invalid(op, errcode.InvalidParameter, "api", "one of: hashbin, paste69, jsonbin, jsonbin-access, pastewizard, s3")
+		return meta.Key{}, "", storage.Invalid(op, errcode.InvalidParameter, "api", "one of: hashbin, hashbin-upload, paste69, jsonbin, jsonbin-access, jsonbin-collection, pastewizard, s3")
 	}
 	var rate int64
 	if k.RatePerMinute != nil {
@@ -146,7 +144,24 @@ func (s *Service) CreateKey(ctx context.Context, c Caller, account string, k New
 	return v, secret, nil
 }
 
-// checkOwnerOptions rejects the options that only the operator may set, and scopes that would not restrict the key.
+// checkRestrictions rejects the restrictions that the kind of key lacks, because the key would allow more than its creator expects.
+func (k NewKey) checkRestrictions(op string) error {
+	invalid := func(field, want string) error { return storage.Invalid(op, errcode.InvalidParameter, field, want) }
+	hasScopes := slices.Contains([]string{APIPasteWizard, APIJSONBinAccess, APIJSONBinCollection, meta.APIS3}, k.API)
+	switch {
+	case k.API != meta.APIS3 && k.Policy != nil:
+		return invalid("api", "s3, for a key with a policy")
+	case k.API != meta.APIS3 && (k.AccessKey != "" || k.Secret != "" || len(k.Buckets) > 0):
+		return invalid("api", "s3, for a key with access_key, secret or buckets")
+	case k.API != APIJSONBinCollection && k.Collection != "":
+		return invalid("api", "jsonbin-collection, for a key with a collection")
+	case len(k.Scopes) > 0 && !hasScopes:
+		return invalid("scopes", "only keys for s3, pastewizard and jsonbin-access have scopes; a key for hashbin-upload only uploads")
+	}
+	return nil
+}
+
+// checkOwnerOptions rejects the options that only the operator may set.
 func (k NewKey) checkOwnerOptions(op string) error {
 	invalid := func(field, want string) error { return storage.Invalid(op, errcode.InvalidParameter, field, want) }
 	switch {
@@ -156,8 +171,6 @@ func (k NewKey) checkOwnerOptions(op string) error {
 		return invalid("replace", "applies only to the JSONBin master key")
 	case k.API == APIPasteWizard && slices.ContainsFunc(k.Scopes, func(s string) bool { return s != meta.TokenRead && s != meta.TokenWrite }):
 		return invalid("scopes", "read, write or both; only the operator can grant admin")
-	case len(k.Scopes) > 0 && k.API != APIPasteWizard && k.API != APIJSONBinAccess && k.API != meta.APIS3:
-		return invalid("scopes", "only keys for s3, pastewizard and jsonbin-access have scopes")
 	}
 	return nil
 }

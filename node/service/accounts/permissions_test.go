@@ -11,7 +11,7 @@ import (
 func TestPermissionsOfALogin(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, meta.LevelNewest)
-	all := []Permission{See, Change, Spend, UseBins, UseBuckets}
+	all := []Permission{See, Change, Spend, UseBins, UseBuckets, Upload}
 	for _, row := range []struct {
 		api, scope string
 		want       []Permission
@@ -26,7 +26,7 @@ func TestPermissionsOfALogin(t *testing.T) {
 		{meta.APIS3, meta.S3Read, nil},
 	} {
 		c := r.s.callerForKey(meta.Key{API: row.api, Scopes: []string{row.scope}}, meta.Account{}, true)
-		for p := range UseBuckets + 2 { // the last one is unknown
+		for p := range Upload + 2 { // the last one is unknown
 			if err := RequirePermission("test", c, p); (err == nil) != slices.Contains(row.want, p) {
 				t.Errorf("%s %s, permission %d: %v", row.api, row.scope, p, err)
 			}

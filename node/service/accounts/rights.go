@@ -13,6 +13,7 @@ type KeyKind string
 // The kinds of secrets, as API responses name them.
 const (
 	KindHashBinKey KeyKind = "hashbin_key"
+	KindUploadKey  KeyKind = "hashbin_upload_key"
 	KindPaste69Key KeyKind = "paste69_key"
 	KindMasterKey  KeyKind = "jsonbin_master_key"
 	KindAccessKey  KeyKind = "jsonbin_access_key"
@@ -25,6 +26,8 @@ const (
 
 func keyKindOf(k meta.Key) KeyKind {
 	switch {
+	case k.API == meta.APIUpload:
+		return KindUploadKey
 	case k.API == APIPaste69:
 		return KindPaste69Key
 	case k.API == APIJSONBin && isMaster(k):
@@ -53,22 +56,26 @@ type grant struct {
 	buckets bool        // full access to the account's buckets, except lifting object locks
 }
 
-// Permission is a permission of a login session, such as viewing or changing pastes. It does not apply to
-// requests that carry an API key: each API decides what its keys may do.
+// Permission is a permission of a login session, such as viewing or changing pastes. Among API keys, it applies only
+// to restricted ones: each API decides what its other keys may do.
 type Permission uint8
 
 // The classes of actions that a login session may be allowed.
 const (
 	See        Permission = iota // see pastes, notes and short links of the account, also private ones
 	Change                       // create, change and delete them
-	Spend                        // upload, extend and delete paid content; see uploads, balance and ledger
+	Spend                        // extend and delete paid content; see uploads, balance and ledger
 	UseBins                      // everything that the master key of JSONBin may do
 	UseBuckets                   // everything that a key of S3 may do
+	Upload                       // add paid content
 )
 
 // May reports whether the caller's login session allows a class of actions. It is always true for
-// callers without a session, such as those that send an API key.
+// callers without a session, such as those that send an API key, unless that key is restricted.
 func (c Caller) May(a Permission) bool {
+	if c.IsRestricted() {
+		return a == Upload && c.uploadsOnly
+	}
 	if !c.session {
 		return true
 	}
@@ -77,7 +84,7 @@ func (c Caller) May(a Permission) bool {
 		return c.Can(meta.TokenRead)
 	case Change:
 		return c.Can(meta.TokenWrite)
-	case Spend:
+	case Spend, Upload:
 		return c.money
 	case UseBins:
 		return c.Master
@@ -131,6 +138,7 @@ func RequireViewPermission(op string, c Caller) error {
 //     rights, even if its account is an administrator. The only key that administers
 //     others is a PasteWizard token with the scope admin.
 //   - Owners hand out access keys of JSONBin. These keys allow nothing outside JSONBin.
+//   - Upload-only keys lie in CI jobs and web pages. They allow nothing but [Upload].
 //   - Keys of S3 lie in the configuration of backup programs. They allow nothing outside S3.
 //   - A key of HashBin spends the account's money. It is the only key that does so in
 //     a login, and that manages the keys of all APIs.
@@ -145,6 +153,7 @@ var grants = map[KeyKind]struct{ request, login grant }{
 	KindMasterKey:  {login: grant{scopes: scopeRead | scopeWrite, bins: true}},
 	KindLoginLink:  {login: grant{scopes: scopeRead | scopeWrite, keys: true, money: true, bins: true, buckets: true}},
 	KindAccessKey:  {},
+	KindUploadKey:  {},
 	KindS3Key:      {},
 	// For the next two kinds, the scopes are only a maximum. callerForKey drops those that the key's own record lacks.
 	KindIdentity: {login: grant{scopes: scopeRead | scopeWrite | scopeAdmin, keys: true, money: true, bins: true, buckets: true}},
@@ -167,6 +176,7 @@ func (s *Service) callerForKey(k meta.Key, a meta.Account, login bool) Caller {
 		allowed.scopes &^= scopeAdmin
 	}
 	c := Caller{Account: k.Account, Key: k.ID, Scopes: allowed.scopes, keys: allowed.keys, session: login}
+	c.uploadsOnly, c.collection = k.API == meta.APIUpload, k.Collection
 	if allowed.buckets {
 		c.objects, c.keyIndex, c.groups = &meta.OwnerRights, k.Index, s.state.Applied
 	}

@@ -167,6 +167,13 @@ func TestRights(t *testing.T) {
 		t.Errorf("a key of S3: %q, %v", got, err)
 	}
 	tested[KindS3Key] = true
+	uploader := r.with(secretOf(meta.APIUpload))
+	for p := range Upload + 1 {
+		if got := rightsIn(uploader, r.account); got != "" || uploader.May(p) != (p == Upload) {
+			t.Errorf("an upload-only key, permission %d: %t, %q", p, uploader.May(p), got)
+		}
+	}
+	tested[KindUploadKey] = true
 	for _, c := range []struct {
 		provider, account bool // have the role of an administrator
 		want              string

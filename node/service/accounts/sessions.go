@@ -22,12 +22,15 @@ const (
 
 // OpenSession logs in with a key for any HTTP API and returns the session and the value
 // of its cookie. If the key is not valid, it returns KindUnauthenticated with the codes
-// of [Service.Authenticate]. OpenSession returns KindRateLimited (session_limit) if the
+// of [Service.Authenticate], and so it does for a restricted key. OpenSession returns KindRateLimited (session_limit) if the
 // key has the maximum number of sessions.
 func (s *Service) OpenSession(ctx context.Context, secret string) (meta.Session, string, error) {
 	c, err := s.authenticateAnyAPIKey(ctx, secret)
 	if err != nil {
 		return meta.Session{}, "", err
+	}
+	if c.IsRestricted() {
+		return meta.Session{}, "", UnauthenticatedError("accounts.OpenSession", errcode.AuthInvalid)
 	}
 	return s.openSessionAs(ctx, c)
 }

@@ -142,7 +142,7 @@ func (w *Warnings) addUpload(upload meta.Reference, a meta.Account, priceCentsPe
 }
 
 // warnedAPIs are the APIs whose keys a user holds. The others have only placeholders for logins.
-var warnedAPIs = []string{APIHashBin, APIPaste69, APIJSONBin, APIPasteWizard, meta.APIS3}
+var warnedAPIs = []string{APIHashBin, meta.APIUpload, APIPaste69, APIJSONBin, APIPasteWizard, meta.APIS3}
 
 func (s *Service) addKeyWarnings(w *Warnings, a meta.Account, now int64, visible func(meta.Key) bool) error {
 	keys, err := s.state.Applied.KeysExpiring(a.ID, now, warningHorizon(now))

@@ -20,6 +20,18 @@ func CheckFilename(name string) error {
 	return nil
 }
 
+// checkFilenameFree predicts whether Apply will refuse a name to an upload-only key.
+func (s *Service) checkFilenameFree(ctx context.Context, c accounts.Caller, name string, cid storage.CID) error {
+	if !c.UploadsOnly() || s.state.Applied.CheckFilenameFree(c.Account, name, cid) == nil {
+		return nil
+	}
+	// There may be a deletion that this node has not applied yet.
+	if err := s.state.CatchUp(ctx); err != nil {
+		return err
+	}
+	return s.state.Applied.CheckFilenameFree(c.Account, name, cid)
+}
+
 // checkRenewalCanMove refuses to give the filename of a renewed upload to other content while Apply would leave the
 // renewal behind. The file would then expire, and its previous content would be charged forever.
 func (s *Service) checkRenewalCanMove(ctx context.Context, account, name string, cid storage.CID) error {

@@ -32,7 +32,7 @@ func (s *Service) Resumables() Resumables { return Resumables{s} }
 
 // admit makes the checks with which every request begins.
 func (r Resumables) admit(op string, c accounts.Caller) error {
-	if err := accounts.RequirePermission(op, c, accounts.Spend); err != nil {
+	if err := accounts.RequirePermission(op, c, accounts.Upload); err != nil {
 		return err
 	}
 	if r.s.state.Applied.Level() < meta.Level8 {
@@ -65,6 +65,13 @@ func (r Resumables) Begin(ctx context.Context, c accounts.Caller, terms meta.Res
 	}
 	if terms.CID != nil && terms.CID.Size() != terms.Length {
 		return meta.Upload{}, lengthMismatchError(terms.CID.Size(), terms.Length)
+	}
+	var announced storage.CID // if there is none, any name in use is refused
+	if terms.CID != nil {
+		announced = *terms.CID
+	}
+	if err := r.s.checkFilenameFree(ctx, c, terms.Filename, announced); err != nil {
+		return meta.Upload{}, err
 	}
 	if err := r.checkTerms(ctx, c, &meta.Resumable{Terms: terms}); err != nil {
 		return meta.Upload{}, err

@@ -65,7 +65,7 @@ type Incoming struct {
 // of the API: length, size limit, earlier request with the same Idempotency-Key, balance and
 // quota, free upload slot.
 func (s *Service) Begin(ctx context.Context, c accounts.Caller, u Upload) (*Incoming, error) {
-	if err := accounts.RequirePermission("content.Begin", c, accounts.Spend); err != nil {
+	if err := accounts.RequirePermission("content.Begin", c, accounts.Upload); err != nil {
 		return nil, err
 	}
 	if u.Filename != "" {
@@ -129,6 +129,9 @@ func (in *Incoming) checkDeclaredLength(ctx context.Context, cid storage.CID, le
 	} else if found {
 		in.earlier = &r
 		return nil
+	}
+	if err := s.checkFilenameFree(ctx, in.caller, in.u.Filename, cid); err != nil {
+		return err
 	}
 	if err := s.checkRenewalCanMove(ctx, in.caller.Account, in.u.Filename, cid); err != nil {
 		return err

@@ -39,8 +39,20 @@ func (i *Idempotency) Hashed(c Actor, more string) *meta.Idempotency {
 		return nil
 	}
 	return &meta.Idempotency{
-		Scope: c.Scope(), Key: sha256.Sum256([]byte(i.Key)), Fingerprint: sha256.Sum256([]byte(i.Request + "\x00" + more)),
+		Scope: c.Scope(), Key: i.hashKey(c), Fingerprint: sha256.Sum256([]byte(i.Request + "\x00" + more)),
 	}
+}
+
+// restrictable is an [Actor] whose API key may allow only a part of its account.
+type restrictable interface{ IsRestricted() bool }
+
+// hashKey hashes the Idempotency-Key. A restricted API key has its own values within the account's scope, so that it can
+// neither read the result of another key nor occupy a value that another key is going to use. No header contains a NUL.
+func (i *Idempotency) hashKey(c Actor) [32]byte {
+	if r, ok := c.(restrictable); ok && r.IsRestricted() {
+		return sha256.Sum256([]byte(c.Actor().Key + "\x00" + i.Key))
+	}
+	return sha256.Sum256([]byte(i.Key))
 }
 
 // Submit carries out a command for an actor and returns its value.
@@ -104,7 +116,7 @@ func (s *State) LockIdempotencyKey(c Actor, idem *Idempotency) (release func(), 
 	if idem == nil {
 		return func() {}, nil
 	}
-	key := requestKey{scope: c.Scope(), key: sha256.Sum256([]byte(idem.Key))}
+	key := requestKey{scope: c.Scope(), key: idem.hashKey(c)}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, busy := s.inFlight[key]; busy {

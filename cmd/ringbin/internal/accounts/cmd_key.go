@@ -46,6 +46,15 @@ type credential struct {
 	Expires     *time.Time `json:"expires"`      // nil: never
 	LastUsed    *string    `json:"last_used"`    // a day; nil: never
 	CreatedWith *string    `json:"created_with"` // id of a key; nil: none, or not known
+	Collection  string     `json:"collection,omitempty"`
+}
+
+// kindCell returns the key's kind for a table, followed by the collection that it is restricted to.
+func (c credential) kindCell() string {
+	if c.Collection == "" {
+		return c.Kind
+	}
+	return c.Kind + ":" + cli.EscapeCell(c.Collection)
 }
 
 // addKeyAndTokenFlags adds the options for both an API key and the operator's token. A command uses the
@@ -142,7 +151,7 @@ The operator passes an ACCOUNT, by ID or email address, to list its keys and ses
 		}
 
 		return cli.PrintList(cmd, found, "ID\tKIND\tNAME\tEXPIRES\tLAST USED\tCREATED WITH", func(f credential) []any {
-			return []any{f.ID, f.Kind, cli.EscapeCell(f.Name), dateOrNever(f.Expires), cli.StringOr(f.LastUsed, "never"), cli.StringOr(f.CreatedWith, "-")}
+			return []any{f.ID, f.kindCell(), cli.EscapeCell(f.Name), dateOrNever(f.Expires), cli.StringOr(f.LastUsed, "never"), cli.StringOr(f.CreatedWith, "-")}
 		})
 	}
 	return cmd

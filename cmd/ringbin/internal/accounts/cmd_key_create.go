@@ -48,6 +48,20 @@ type keyRequest struct {
 	Secret    string   `json:"secret,omitempty"`
 	Buckets   []string `json:"buckets,omitempty"`
 	Policy    string   `json:"policy,omitempty"`
+
+	Collection string `json:"collection,omitempty"`
+}
+
+// restrictToCollection selects the kind of key that has a collection. An empty one, as from an unset variable, is refused.
+func (r *keyRequest) restrictToCollection() error {
+	switch {
+	case r.API != accounts.APIJSONBinAccess && r.API != accounts.APIJSONBinCollection:
+		return exitcode.Usagef("collection: applies only to --api jsonbin-access")
+	case r.Collection == "":
+		return exitcode.Usagef("collection: is empty; pass the ID of a collection, or omit the option for a key to all bins")
+	}
+	r.API = accounts.APIJSONBinCollection
+	return nil
 }
 
 func (r *keyRequest) setPolicy(files []string) (err error) {
@@ -74,11 +88,12 @@ output is the access key ID and the secret key, separated by a space.
 A full-access key can create every kind that --api selects:
 
   hashbin         full access: this command line, the dashboard and the HashBin API
+  hashbin-upload  only uploads, for a CI job or a browser
   s3              buckets, for S3 clients such as restic and rclone
   paste69         pastes and short links
   pastewizard     password-protected and burn-after-read pastes
   jsonbin         the account's single JSONBin master key
-  jsonbin-access  a JSONBin key with limited permissions
+  jsonbin-access  a JSONBin key with limited permissions, for all bins or one collection
 
 With --account and the admin token, the operator creates any kind except jsonbin-access
 for any account. Only the operator can set --rate-limit or grant the PasteWizard scope
@@ -90,13 +105,14 @@ admin.`,
 	f.StringVar(&account, "account", "", "ID or email address of the account; requires the admin token")
 	cli.CompleteFlag(cmd, "account", o.RemoteCompletion(o.OperatorClient, false, completeAccountNames))
 	f.StringVar(&in.Name, "name", "", "name of the key (required, except for jsonbin and pastewizard)")
-	option.DaysVar(f, &days, "days", 0, "days until it expires; 0: 365 for hashbin, never for the others")
-	f.StringVar(&in.API, "api", accounts.APIHashBin, "kind of key: hashbin, s3, paste69, pastewizard, jsonbin or jsonbin-access")
+	option.DaysVar(f, &days, "days", 0, "days until it expires; 0: 365 for hashbin and hashbin-upload, never for the others")
+	f.StringVar(&in.API, "api", accounts.APIHashBin, "kind of key: hashbin, hashbin-upload, s3, paste69, pastewizard, jsonbin or jsonbin-access")
 	f.StringSliceVar(&in.Scopes, "scopes", nil, "permissions; for s3: read, write, append (cannot replace or delete, except lock files), get, list, put, delete, lock, publish, bypass; "+
 		"for pastewizard: read, write, admin; for jsonbin-access: create, read, update, delete; default: read, and write or update")
 	f.StringVar(&in.AccessKey, "access-key", "", "S3 access key id, 3 to 128 letters, digits and ._@-; default: random")
 	f.StringVar(&secretFile, "secret-file", "", "file with the S3 secret key, 8 to 128 characters; default: random")
 	f.StringArrayVar(&in.Buckets, "bucket", nil, "restrict an S3 key to BUCKET or BUCKET/PREFIX; can be given up to 20 times; default: all buckets that the account can access")
+	f.StringVar(&in.Collection, "collection", "", "restrict a JSONBin access key to the collection with this `ID`; default: all bins")
 	f.Int64Var(&rate, "rate-limit", 0, "requests per minute for a PasteWizard token; 0: unlimited; default: the cluster setting")
 	f.BoolVar(&in.Replace, "replace", false, "revoke and replace an existing JSONBin master key; --account always replaces it")
 	policyFile := f.StringArray("policy", nil, "restrict an S3 key by the JSON policy in this `file`, or - for standard input; the key then gets no default scopes")
@@ -110,6 +126,11 @@ admin.`,
 		}
 		if f.Changed("policy") {
 			if err := in.setPolicy(*policyFile); err != nil {
+				return err
+			}
+		}
+		if f.Changed("collection") || in.Collection != "" {
+			if err := in.restrictToCollection(); err != nil {
 				return err
 			}
 		}
@@ -145,8 +166,8 @@ func createKey(o *cli.ClientOptions, account string, in keyRequest) error {
 	case in.Replace && in.API != accounts.APIJSONBin:
 		return exitcode.Usagef("replace: applies only to --api jsonbin")
 	case len(in.Scopes) > 0 && slices.Contains([]string{accounts.APIHashBin, accounts.APIPaste69, accounts.APIJSONBin}, in.API):
-		// The operator's route would ignore them, and create an unrestricted key.
-		return exitcode.Usagef("scopes: only keys for s3, pastewizard and jsonbin-access have scopes")
+		// The operator's route of 1.4.0 would ignore them, and create an unrestricted key.
+		return exitcode.Usagef("scopes: only keys for s3, pastewizard and jsonbin-access have scopes; --api hashbin-upload creates a key that only uploads")
 	}
 
 	if err := check(o.Cmd.Context(), c); err != nil {

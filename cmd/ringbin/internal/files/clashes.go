@@ -12,6 +12,7 @@ import (
 	"ringbin/api/client"
 	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/cli"
+	"ringbin/node/service/accounts"
 )
 
 // A name clashes if it is both a file and a folder. The cluster can store that, but no file system can.
@@ -81,12 +82,16 @@ func nameClashError(format string, args ...any) error {
 // markClashingFilesFailed marks the files inside folders that would clash with stored ones as failed. It returns an
 // error if an argument itself would clash.
 func (l *localFiles) markClashingFilesFailed(ctx context.Context, c *client.Client) error {
+	if accounts.KindOfSecret(c.Key) == accounts.KindUploadKey {
+		return nil // it cannot list, and the node refuses a clash
+	}
+
 	related, err := l.listPossibleClashes(ctx, c)
 	if errors.Is(err, client.ErrTimeout) {
 		return err
 	}
 
-	// Other errors must not prevent the upload: the key may be write-only, or the node too old to list names.
+	// Other errors must not prevent the upload: the node may be too old to list names.
 	x := indexNames(related)
 	l.listed = listedContent{cids: map[string]bool{}, hasFolders: err == nil, hasOtherFiles: err == nil && len(l.roots) > rootsMax}
 	for _, m := range related {
