@@ -77,6 +77,7 @@ type devExport struct {
 	name, value string
 	sameAs      string // an earlier variable with the same value, or ""
 	joins       bool   // on a terminal, it shares the line of the previous variable
+	piped       bool   // it is left out on a terminal, because the full-access key does the same
 }
 
 // exports returns the variables for the client, for S3 clients and for the examples in the manual. They are paired so
@@ -87,12 +88,12 @@ func (d *devCluster) exports(urls []string, endpoint string) []devExport {
 		{name: "RINGBIN_DEV_DIR", value: d.absoluteDir()},
 		{name: "RINGBIN_ADMIN_TOKEN", value: d.token},
 		{name: "RINGBIN_KEY", value: d.state.Key},
-		{name: "RINGBIN_PASTE_KEY", value: d.state.PasteKey},
 		{name: "ACCOUNT", value: d.state.Account},
-		{name: "P69", value: d.state.PasteKey, sameAs: "RINGBIN_PASTE_KEY", joins: true},
-		{name: "T", value: d.state.WizardKey},
 		{name: "KEY", value: d.state.Key, sameAs: "RINGBIN_KEY", joins: true},
-		{name: "MASTER", value: d.state.BinKey},
+		{name: "RINGBIN_PASTE_KEY", value: d.state.PasteKey, piped: true},
+		{name: "P69", value: d.state.PasteKey, piped: true},
+		{name: "T", value: d.state.WizardKey, piped: true},
+		{name: "MASTER", value: d.state.BinKey, piped: true},
 		{name: "AWS_ENDPOINT_URL", value: endpoint},
 		{name: "AWS_REGION", value: s3Region, joins: true},
 		{name: "AWS_ACCESS_KEY_ID", value: d.state.S3ID},
@@ -102,7 +103,7 @@ func (d *devCluster) exports(urls []string, endpoint string) []devExport {
 }
 
 // printUsageHints prints the nodes' addresses and the export lines, in at most 24 lines for three nodes. For a terminal
-// it prints each key once. Scripts parse the lines, so otherwise each variable has its own line and a literal value.
+// it prints one API key. Scripts parse the lines, so otherwise each API has its key, and each variable a line and a literal value.
 func (d *devCluster) printUsageHints(out io.Writer, terminal bool) {
 	urls := make([]string, len(d.nodes))
 	pids := make([]string, len(d.nodes))
@@ -122,14 +123,16 @@ func (d *devCluster) printUsageHints(out io.Writer, terminal bool) {
 	}
 	fmt.Fprintf(&b, "Log in at %s/login (RINGBIN_KEY) or /admin (admin token).\n", urls[0])
 
-	b.WriteString("Paste these lines into another shell. KEY is the full-access (HashBin) key, P69\n" +
-		"the Paste69 key, MASTER the JSONBin master key and T the PasteWizard token.")
+	b.WriteString("Paste these lines into another shell. KEY works with every API except S3.")
 	if _, err := exec.LookPath("ringbin"); err != nil {
 		if program, err := os.Executable(); err == nil {
 			fmt.Fprintf(&b, "\n  export PATH=\"$PATH:%s\"", filepath.Dir(program))
 		}
 	}
 	for _, v := range d.exports(urls, endpoint) {
+		if terminal && v.piped {
+			continue
+		}
 		if !terminal || !v.joins {
 			b.WriteString("\n  export")
 		}

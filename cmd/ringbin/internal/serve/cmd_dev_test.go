@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestDevOutputFitsOneScreen also checks that both forms of the export lines set the same variables.
+// TestDevOutputFitsOneScreen also checks that a pipe gets the variables of a terminal, and the key of each API.
 func TestDevOutputFitsOneScreen(t *testing.T) {
 	t.Parallel()
 	d := &devCluster{o: devOptions{dir: "dev", httpPort: devHTTPPort}, token: "secret-admin", state: devState{
@@ -19,7 +19,7 @@ func TestDevOutputFitsOneScreen(t *testing.T) {
 		d.nodes = append(d.nodes, &devProcess{cmd: &exec.Cmd{Process: &os.Process{Pid: 1}}})
 	}
 	environments := map[bool]string{}
-	for terminal, secrets := range map[bool]int{true: 6, false: 8} {
+	for terminal, secrets := range map[bool]int{true: 3, false: 8} {
 		var out strings.Builder
 		d.printUsageHints(&out, terminal)
 		if text := out.String(); strings.Count(text, "\n") > 24 || strings.Count(text, "secret-") != secrets {
@@ -33,8 +33,13 @@ func TestDevOutputFitsOneScreen(t *testing.T) {
 		}
 		environments[terminal] = string(env)
 	}
-	if environments[true] != environments[false] || !strings.Contains(environments[true], "\nP69=secret-paste69\n") {
-		t.Error("the export lines on a terminal set other values")
+	for line := range strings.Lines(environments[true] + "P69=secret-paste69\n") {
+		if !strings.Contains(environments[false], line) {
+			t.Errorf("the export lines for a pipe lack %s", line)
+		}
+	}
+	if !strings.Contains(environments[true], "\nKEY=secret-hashbin\n") {
+		t.Error("the export lines on a terminal do not set KEY")
 	}
 }
 
