@@ -105,10 +105,18 @@ func (c *call) createBin() error {
 		return badRequestError(invalidCollectionHeader)
 	}
 	b.Name = name
-	made, err := validateAndWrite(c, b.Collection, c.caller.Account, record, func(used *bins.SchemaUsed) (meta.Bin, error) {
-		b.Schema = used
-		return c.s.Bins.CreateBin(c.r.Context(), c.caller, b)
+
+	var made meta.Bin
+	first, err := c.once(record, func() (err error) {
+		made, err = validateAndWrite(c, b.Collection, c.caller.Account, record, func(used *bins.SchemaUsed) (meta.Bin, error) {
+			b.Schema = used
+			return c.s.Bins.CreateBin(c.r.Context(), c.caller, b)
+		})
+		return err
 	})
+	if first != nil {
+		made = c.replayedBin(first, b.Name, b.Collection)
+	}
 	if storage.CodeOf(err) == errcode.CollectionNotFound {
 		return &storage.Error{Op: "jsonbin.createBin", Kind: storage.KindInvalid, Text: noCollectionForBin, Err: err}
 	}
@@ -306,20 +314,37 @@ func (c *call) updateBin() error {
 	if refused != nil {
 		return refused
 	}
-	var applied []string
-	if b.Private { // an update does not change a bin's privacy, but clients send the same headers as for a new bin
-		applied = []string{"X-Bin-Private"}
-	}
-	if err := fields.RejectProtections(c.r, applied...); err != nil {
+	if err := c.rejectProtectionsOnUpdate(b); err != nil {
 		return err
 	}
 	c.setETag(b)
+
 	u := bins.BinUpdate{Record: record, Versioning: c.parseBoolHeader("X-Bin-Versioning"), IfMatch: c.parseIfMatch()}
-	made, err := validateAndWrite(c, b.Collection, b.Account, record, func(used *bins.SchemaUsed) (meta.BinUpdate, error) {
-		u.Schema = used
-		return c.s.Bins.UpdateBin(c.r.Context(), c.caller, id, u)
+	var made meta.BinUpdate
+	first, err := c.once(record, func() (err error) {
+		made, err = validateAndWrite(c, b.Collection, b.Account, record, func(used *bins.SchemaUsed) (meta.BinUpdate, error) {
+			u.Schema = used
+			return c.s.Bins.UpdateBin(c.r.Context(), c.caller, id, u)
+		})
+		return err
 	})
-	if storage.CodeOf(err) == errcode.NotAuthorized { // the bin became private after the check above
+	if first != nil {
+		made = meta.BinUpdate{Bin: meta.Bin{ID: id, Private: first.Private, Revision: first.Revision}, Version: first.Version}
+	}
+	return c.respondToUpdate(record, made, err)
+}
+
+// rejectProtectionsOnUpdate returns an error if an update asks for a protection that the bin lacks.
+func (c *call) rejectProtectionsOnUpdate(b meta.Bin) error {
+	if b.Private { // an update does not change a bin's privacy, but clients send the same headers as for a new bin
+		return fields.RejectProtections(c.r, "X-Bin-Private")
+	}
+	return fields.RejectProtections(c.r)
+}
+
+// respondToUpdate responds with a bin's new record. If err is not nil, it only returns err in JSONBin's words.
+func (c *call) respondToUpdate(record []byte, made meta.BinUpdate, err error) error {
+	if storage.CodeOf(err) == errcode.NotAuthorized { // the bin became private after binToUpdate
 		err = &storage.Error{Op: "jsonbin.updateBin", Kind: storage.KindUnauthenticated, Code: errcode.AuthMissing, Err: err}
 	}
 	if err != nil {
@@ -404,11 +429,27 @@ func (c *call) setPrivacy() error {
 	if private == nil {
 		return badRequestError(needPrivacy)
 	}
-	if b, err = c.s.Bins.SetBinPrivacy(c.r.Context(), c.caller, b.ID, *private, c.parseIfMatch()); err != nil {
+	err = c.changeBinOnce(func() (meta.Bin, error) {
+		return c.s.Bins.SetBinPrivacy(c.r.Context(), c.caller, b.ID, *private, c.parseIfMatch())
+	})
+	return c.respond(changed{b.ID, onlyPrivate{*private}}, err)
+}
+
+// changeBinOnce is [call.once] for the change of a bin's property. It sets the ETag that resulted.
+func (c *call) changeBinOnce(change func() (meta.Bin, error)) error {
+	var b meta.Bin
+	first, err := c.once(nil, func() (err error) {
+		b, err = change()
+		return err
+	})
+	if err != nil {
 		return err
 	}
+	if first != nil {
+		b.Revision = first.Revision
+	}
 	c.setETag(b)
-	return c.respond(changed{b.ID, onlyPrivate{b.Private}}, nil)
+	return nil
 }
 
 func (c *call) renameBin() error {
@@ -423,9 +464,8 @@ func (c *call) renameBin() error {
 	case isBlankName(name) || isLongerThan(name, c.settings.BinNameMax):
 		return c.binNameError()
 	}
-	if b, err = c.s.Bins.RenameBin(c.r.Context(), c.caller, b.ID, name, c.parseIfMatch()); err != nil {
-		return err
-	}
-	c.setETag(b)
-	return c.respond(changed{b.ID, onlyName{b.Name}}, nil)
+	err = c.changeBinOnce(func() (meta.Bin, error) {
+		return c.s.Bins.RenameBin(c.r.Context(), c.caller, b.ID, name, c.parseIfMatch())
+	})
+	return c.respond(changed{b.ID, onlyName{name}}, err)
 }

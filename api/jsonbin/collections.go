@@ -55,7 +55,15 @@ func (c *call) createCollection() error {
 	if err != nil {
 		return err
 	}
-	l, err := c.s.Bins.CreateCollection(c.r.Context(), c.caller, name)
+
+	var l meta.Collection
+	first, err := c.once(nil, func() (err error) {
+		l, err = c.s.Bins.CreateCollection(c.r.Context(), c.caller, name)
+		return err
+	})
+	if first != nil {
+		l = meta.Collection{ID: first.BinID(), Name: name, Created: first.Created}
+	}
 	return c.respond(renderNewCollection(l), err)
 }
 
@@ -99,8 +107,11 @@ func (c *call) renameCollection() error {
 	if err != nil {
 		return err
 	}
-	l, err = c.s.Bins.RenameCollection(c.r.Context(), c.caller, l.ID, name)
-	return c.respond(changed{l.ID, onlyName{l.Name}}, err)
+	_, err = c.once(nil, func() error {
+		_, err := c.s.Bins.RenameCollection(c.r.Context(), c.caller, l.ID, name)
+		return err
+	})
+	return c.respond(changed{l.ID, onlyName{name}}, err)
 }
 
 // uncategorized is the special collection id in URL paths that selects the bins that are in no collection.

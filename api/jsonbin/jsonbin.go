@@ -7,6 +7,7 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
+	"ringbin/api/internal/retries"
 	"ringbin/api/web"
 	"ringbin/node"
 	"ringbin/node/service/accounts"
@@ -45,6 +46,7 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	allowAnyOrigin(h)
 	web.SetContentPolicy(h, web.OnSite) // this API sends only JSON and ZIP files
 	h.Set("Cache-Control", "no-store")
+	retries.Announce(d.s, w, r)
 	if r.Method == http.MethodOptions {
 		web.RecordOf(r).Dialect = accounts.APIJSONBin
 		h.Del("Cache-Control")

@@ -104,6 +104,7 @@ paths:
         - {name: X-Bin-Private, in: header, description: "false makes it public", schema: {type: string}}
         - {name: X-Bin-Name, in: header, description: "Its name", schema: {type: string}}
         - {name: X-Collection-Id, in: header, description: "The bin's collection", schema: {type: string}}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody: {$ref: '#/components/requestBodies/Record'}
       responses:
         "200": {$ref: '#/components/responses/BinCreatedResponse'}
@@ -111,6 +112,7 @@ paths:
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "413": {$ref: '#/components/responses/TooLarge'}
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429": {$ref: '#/components/responses/RateLimited'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -144,6 +146,7 @@ paths:
         - {name: X-Bin-Versioning, in: header, description: "Whether to store the record as a new version", schema: {type: string}}
         - {name: If-Match, in: header, description: "ETags, or *", schema: {type: string}}
         - {name: If-None-Match, in: header, description: "ETags, or *", schema: {type: string}}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody: {$ref: '#/components/requestBodies/Record'}
       responses:
         "200": {$ref: '#/components/responses/BinUpdatedResponse'}
@@ -153,6 +156,7 @@ paths:
         "404": {$ref: '#/components/responses/NotFound'}
         "412": {$ref: '#/components/responses/Changed'}
         "413": {$ref: '#/components/responses/TooLarge'}
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429": {$ref: '#/components/responses/RateLimited'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -268,6 +272,7 @@ paths:
         - {name: X-Preserve-Latest, in: header, description: "true keeps the latest version as the base record", schema: {type: string}}
         - {name: If-Match, in: header, description: "ETags, or *", schema: {type: string}}
         - {name: If-None-Match, in: header, description: "ETags, or *", schema: {type: string}}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       responses:
         "200": {$ref: '#/components/responses/VersionsGoneResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
@@ -275,6 +280,7 @@ paths:
         "403": {$ref: '#/components/responses/Forbidden'}
         "404": {$ref: '#/components/responses/NotFound'}
         "412": {$ref: '#/components/responses/Changed'}
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429": {$ref: '#/components/responses/RateLimited'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -290,6 +296,7 @@ paths:
         - {name: X-Bin-Private, in: header, required: true, description: "true or false", schema: {type: string}}
         - {name: If-Match, in: header, description: "ETags, or *", schema: {type: string}}
         - {name: If-None-Match, in: header, description: "ETags, or *", schema: {type: string}}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       responses:
         "200": {$ref: '#/components/responses/PrivacySetResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
@@ -297,6 +304,7 @@ paths:
         "403": {$ref: '#/components/responses/Forbidden'}
         "404": {$ref: '#/components/responses/NotFound'}
         "412": {$ref: '#/components/responses/Changed'}
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429": {$ref: '#/components/responses/RateLimited'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -312,6 +320,7 @@ paths:
         - {name: X-Bin-Name, in: header, required: true, description: "The name", schema: {type: string}}
         - {name: If-Match, in: header, description: "ETags, or *", schema: {type: string}}
         - {name: If-None-Match, in: header, description: "ETags, or *", schema: {type: string}}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       responses:
         "200": {$ref: '#/components/responses/RenamedResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
@@ -319,6 +328,7 @@ paths:
         "403": {$ref: '#/components/responses/Forbidden'}
         "404": {$ref: '#/components/responses/NotFound'}
         "412": {$ref: '#/components/responses/Changed'}
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429": {$ref: '#/components/responses/RateLimited'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -330,11 +340,13 @@ paths:
       security: [{master: []}]
       parameters:
         - {name: X-Collection-Name, in: header, required: true, description: "The name", schema: {type: string}}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       responses:
         "200": {$ref: '#/components/responses/CollectionResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429": {$ref: '#/components/responses/RateLimited'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -391,12 +403,14 @@ paths:
       security: [{master: []}]
       parameters:
         - {name: X-Collection-Name, in: header, required: true, description: "The name", schema: {type: string}}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       responses:
         "200": {$ref: '#/components/responses/RenamedResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "404": {$ref: '#/components/responses/NotFound'}
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429": {$ref: '#/components/responses/RateLimited'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -410,12 +424,14 @@ paths:
       security: [{master: []}]
       parameters:
         - {name: X-Schema-Doc-Id, in: header, required: true, description: "The schema doc", schema: {type: string}}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       responses:
         "200": {$ref: '#/components/responses/AttachedResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "404": {$ref: '#/components/responses/NotFound'}
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429": {$ref: '#/components/responses/RateLimited'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -427,12 +443,15 @@ paths:
       tags: [collections]
       summary: "Detach the schema doc from a collection"
       security: [{master: []}]
+      parameters:
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       responses:
         "200": {$ref: '#/components/responses/AttachedResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "404": {$ref: '#/components/responses/NotFound'}
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429": {$ref: '#/components/responses/RateLimited'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -483,6 +502,7 @@ paths:
       security: [{master: []}]
       parameters:
         - {name: X-Schema-Doc-Name, in: header, required: true, description: "The name", schema: {type: string}}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody: {$ref: '#/components/requestBodies/Record'}
       responses:
         "200": {$ref: '#/components/responses/SchemaDocResponse'}
@@ -490,6 +510,7 @@ paths:
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "413": {$ref: '#/components/responses/TooLarge'}
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429": {$ref: '#/components/responses/RateLimited'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -517,6 +538,7 @@ paths:
       security: [{master: []}]
       parameters:
         - {name: X-Schema-Doc-Name, in: header, description: "The name", schema: {type: string}}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody: {$ref: '#/components/requestBodies/Record'}
       responses:
         "200": {$ref: '#/components/responses/SchemaDocResponse'}
@@ -525,6 +547,7 @@ paths:
         "403": {$ref: '#/components/responses/Forbidden'}
         "404": {$ref: '#/components/responses/NotFound'}
         "413": {$ref: '#/components/responses/TooLarge'}
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429": {$ref: '#/components/responses/RateLimited'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -538,12 +561,14 @@ paths:
       security: [{master: []}]
       parameters:
         - {name: X-Schema-Doc-Name, in: header, required: true, description: "The name", schema: {type: string}}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       responses:
         "200": {$ref: '#/components/responses/SchemaDocRenamedResponse'}
         "400": {$ref: '#/components/responses/Invalid'}
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "404": {$ref: '#/components/responses/NotFound'}
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429": {$ref: '#/components/responses/RateLimited'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -586,6 +611,7 @@ paths:
       parameters:
         - {name: X-Bin-Private, in: header, description: "false makes it public", schema: {type: string}}
         - {name: X-Bin-Name, in: header, description: "Its name", schema: {type: string}}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody: {$ref: '#/components/requestBodies/XLRecord'}
       responses:
         "200": {$ref: '#/components/responses/XLCreatedResponse'}
@@ -593,6 +619,7 @@ paths:
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "413": {$ref: '#/components/responses/TooLarge'}
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429": {$ref: '#/components/responses/RateLimited'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -645,6 +672,12 @@ components:
   securitySchemes:
     master: {type: apiKey, in: header, name: X-Master-Key, description: "Grants full access, and takes precedence over an access key"}
     access: {type: apiKey, in: header, name: X-Access-Key, description: "Grants access to bins according to its permissions"}
+  parameters:
+    IdempotencyKey:
+      name: Idempotency-Key
+      in: header
+      description: "For seven days, a repeated request with the same key and credential has no effect, and its response has Idempotency-Replayed: true. Without a credential, it must be a random UUID."
+      schema: {type: string, minLength: 1, maxLength: 255}
   requestBodies:
     Record:
       description: "A JSON object or array"
@@ -766,6 +799,9 @@ components:
       content: {application/json: {schema: {$ref: '#/components/schemas/Message'}}}
     TooLarge:
       description: "The body is too large"
+      content: {application/json: {schema: {$ref: '#/components/schemas/Message'}}}
+    KeyReused:
+      description: "The Idempotency-Key was used for a different request"
       content: {application/json: {schema: {$ref: '#/components/schemas/Message'}}}
     RateLimited:
       description: "Too many requests"

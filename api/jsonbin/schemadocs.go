@@ -81,7 +81,15 @@ func (c *call) createSchemaDoc() error {
 	if err != nil {
 		return err
 	}
-	d, err := c.s.Bins.CreateSchemaDoc(c.r.Context(), c.caller, name, text)
+
+	var d meta.SchemaDoc
+	first, err := c.once(text, func() (err error) {
+		d, err = c.s.Bins.CreateSchemaDoc(c.r.Context(), c.caller, name, text)
+		return err
+	})
+	if first != nil {
+		d = meta.SchemaDoc{ID: first.BinID(), Name: name, Created: first.Created}
+	}
 	return c.respondWithSchemaDoc(d, text, err)
 }
 
@@ -131,8 +139,28 @@ func (c *call) updateSchemaDoc() error {
 	if err != nil {
 		return err
 	}
-	d, err = c.s.Bins.UpdateSchemaDoc(c.r.Context(), c.caller, d.ID, text, rename)
+	d, err = c.changeSchemaDocOnce(d, text, func() (meta.SchemaDoc, error) {
+		return c.s.Bins.UpdateSchemaDoc(c.r.Context(), c.caller, d.ID, text, rename)
+	})
 	return c.respondWithSchemaDoc(d, text, err)
+}
+
+// changeSchemaDocOnce is [call.once] for the change of a schema doc. For a retry, it returns the doc as it is now.
+func (c *call) changeSchemaDocOnce(d meta.SchemaDoc, text []byte, change func() (meta.SchemaDoc, error)) (after meta.SchemaDoc, err error) {
+	first, err := c.once(text, func() (err error) {
+		after, err = change()
+		return err
+	})
+	if first != nil {
+		return c.s.Bins.SchemaDoc(c.r.Context(), c.caller, d.ID)
+	}
+	return after, err
+}
+
+func (c *call) renameSchemaDocOnce(d meta.SchemaDoc, name string) (meta.SchemaDoc, error) {
+	return c.changeSchemaDocOnce(d, nil, func() (meta.SchemaDoc, error) {
+		return c.s.Bins.RenameSchemaDoc(c.r.Context(), c.caller, d.ID, name)
+	})
 }
 
 // isEmptySchema reports whether a body is blank or an empty object.
@@ -145,7 +173,7 @@ func (c *call) renameOnly(d meta.SchemaDoc, name string) error {
 	if _, err := fairshare.Reserve(c.r.Context(), "jsonbin.renameOnly", d.CID.Size()); err != nil {
 		return err
 	}
-	d, err := c.s.Bins.RenameSchemaDoc(c.r.Context(), c.caller, d.ID, name)
+	d, err := c.renameSchemaDocOnce(d, name)
 	if err != nil {
 		return err
 	}
@@ -162,7 +190,7 @@ func (c *call) renameSchemaDoc() error {
 	if err := c.parseSchemaName(name); err != nil {
 		return err
 	}
-	d, err = c.s.Bins.RenameSchemaDoc(c.r.Context(), c.caller, d.ID, name)
+	d, err = c.renameSchemaDocOnce(d, name)
 	return c.respond(schemaDocRenamed{idAndName{d.ID, d.Name}}, err)
 }
 
@@ -200,7 +228,14 @@ type attached struct {
 
 // setCollectionSchema sets the schema doc of a collection. If doc is "", it removes the schema doc.
 func (c *call) setCollectionSchema(l meta.Collection, doc string) error {
-	l, d, err := c.s.Bins.AttachSchema(c.r.Context(), c.caller, l.ID, doc)
+	var d meta.SchemaDoc
+	first, err := c.once(nil, func() (err error) {
+		_, d, err = c.s.Bins.AttachSchema(c.r.Context(), c.caller, l.ID, doc)
+		return err
+	})
+	if first != nil {
+		d.ID = first.SchemaDoc
+	}
 	a := attached{CollectionName: l.Name, SchemaDocID: d.ID}
 	a.Metadata.ID, a.Metadata.CreatedAt = l.ID, formatTime(l.Created)
 	return c.respond(a, err)

@@ -1,5 +1,7 @@
 package jsonbin
 
+import "ringbin/storage/meta"
+
 type versionCount struct {
 	ID           string `json:"id"`
 	VersionCount int64  `json:"versionCount"`
@@ -54,9 +56,17 @@ func (c *call) deleteVersions() error {
 	if c.header("X-Preserve-Latest") != "" && c.parseBoolHeader("X-Preserve-Latest") == nil {
 		return badRequestError(unclearPreserve) // guessing at an invalid value could delete the latest version
 	}
-	cleared, err := c.s.Bins.ClearVersions(c.r.Context(), c.caller, b.ID, keep, c.parseIfMatch())
+
+	var cleared meta.Cleared
+	first, err := c.once(nil, func() (err error) {
+		cleared, err = c.s.Bins.ClearVersions(c.r.Context(), c.caller, b.ID, keep, c.parseIfMatch())
+		return err
+	})
 	if err != nil {
 		return err
+	}
+	if first != nil {
+		cleared = meta.Cleared{Bin: meta.Bin{Revision: first.Revision}, Versions: first.Version, Deleted: first.Deleted}
 	}
 	c.setETag(cleared.Bin)
 	if cleared.Versions == 0 {

@@ -12,6 +12,7 @@ import (
 	"ringbin/node/service/bins"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
+	"ringbin/storage/meta"
 )
 
 const (
@@ -44,6 +45,9 @@ func (c *call) createXLBin() error {
 	if sent && (isBlankName(name) || isLongerThan(name, c.settings.BinNameMax)) {
 		return c.binNameError()
 	}
+	if err := c.acceptIdempotencyKey(); err != nil {
+		return err
+	}
 	in, err := c.s.Bins.BeginXL(c.r.Context(), c.caller)
 	if err != nil {
 		return err
@@ -53,9 +57,17 @@ func (c *call) createXLBin() error {
 		return err
 	}
 	private := c.parseBoolHeader("X-Bin-Private")
-	b, err := in.Commit(c.r.Context(), name, private == nil || *private)
+
+	var b meta.Bin
+	first, err := c.once([]byte(in.CID().String()), func() (err error) {
+		b, err = in.Commit(c.r.Context(), name, private == nil || *private)
+		return err
+	})
 	if err != nil {
 		return err
+	}
+	if first != nil {
+		b = c.replayedBin(first, name, "")
 	}
 	c.bin = b
 	c.setETag(b)

@@ -40,13 +40,39 @@ func (c *call) shorten() error {
 	if err != nil {
 		return err
 	}
-	l, deleteKey, err := c.createLink(in)
+	l, deleteKey, err := c.createLinkOnce(in)
 	if err != nil {
 		return err
 	}
 	u := c.newResponse()
 	addLinkFields(u, l, deleteKey)
 	return c.sendSuccess(u, "")
+}
+
+// createLinkOnce is [call.createLink] with the request's Idempotency-Key.
+func (c *call) createLinkOnce(in shortenForm) (l meta.Link, deleteKey string, err error) {
+	if err := c.acceptIdempotencyKey(""); err != nil {
+		return l, "", err
+	}
+	first, err := c.once([]string{"create link", in.URL, in.Title, in.CustomID, describeExpiry(in.Expiry)}, func() (err error) {
+		l, deleteKey, err = c.createLink(in)
+		return err
+	})
+	if first == nil {
+		return l, deleteKey, err
+	}
+
+	l = meta.Link{ID: first.ID, Destination: in.URL, Title: in.Title, Created: first.Created, Expires: first.Expires}
+	if l.Title == "" { // the node may have fetched one
+		stored, _ := c.service().Pastes.OwnLink(c.r.Context(), c.caller, l.ID) // a deleted link has none
+		l.Title = stored.Title
+	}
+	return l, first.DeleteKey, nil
+}
+
+// findManagedLink returns the short link whose id is in the path, if the request may change it.
+func (c *call) findManagedLink() (meta.Link, error) {
+	return c.service().Pastes.FindManagedLink(c.r.Context(), c.caller, c.params.ByName("id"), c.deleteKeyFromRequest())
 }
 
 // ShortenForUser makes a short link from a form on a page, for the user who is logged in. The argument
@@ -99,7 +125,10 @@ func (c *call) updateLink() error {
 	if err != nil {
 		return err
 	}
-	l, err := c.service().Pastes.UpdateLink(c.r.Context(), c.caller, c.params.ByName("id"), c.deleteKeyFromRequest(), destination, title)
+	id := c.params.ByName("id")
+	l, err := changeOnce(c, []string{"update link", id, describeChange(destination), describeChange(title)}, func() (meta.Link, error) {
+		return c.service().Pastes.UpdateLink(c.r.Context(), c.caller, id, c.deleteKeyFromRequest(), destination, title)
+	}, c.findManagedLink)
 	if err := c.countDeleteKeyFailure(c.withNotFoundMessage(err, noLink)); err != nil {
 		return err
 	}
@@ -158,7 +187,10 @@ func (c *call) setLinkExpiry() error {
 	if err != nil {
 		return err
 	}
-	l, err := c.service().Pastes.SetLinkExpiry(c.r.Context(), c.caller, c.params.ByName("id"), c.deleteKeyFromRequest(), e)
+	id := c.params.ByName("id")
+	l, err := changeOnce(c, []string{"expire link", id, describeExpiry(e)}, func() (meta.Link, error) {
+		return c.service().Pastes.SetLinkExpiry(c.r.Context(), c.caller, id, c.deleteKeyFromRequest(), e)
+	}, c.findManagedLink)
 	if err := c.countDeleteKeyFailure(c.withNotFoundMessage(err, noLink)); err != nil {
 		return err
 	}

@@ -35,6 +35,7 @@ paths:
         - {name: expires, in: query, description: "Same as expires_in", schema: {type: string}}
         - {name: expires_at, in: query, description: "YYYY-MM-DD or an RFC 3339 time; UTC if it has no offset", schema: {type: string}}
         - {name: private, in: query, description: "Readable only with the key", schema: {type: string}}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody:
         $ref: '#/components/requestBodies/Create'
       responses:
@@ -53,6 +54,7 @@ paths:
           $ref: '#/components/responses/Forbidden'
         "413":
           $ref: '#/components/responses/TooLarge'
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":
@@ -217,6 +219,7 @@ paths:
         - {name: expires_in, in: query, description: "A duration, such as 24h or 7 days 2 hours and 45 minutes, or never", schema: {type: string}}
         - {name: expires, in: query, description: "Same as expires_in", schema: {type: string}}
         - {name: expires_at, in: query, description: "YYYY-MM-DD or an RFC 3339 time; UTC if it has no offset", schema: {type: string}}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody:
         $ref: '#/components/requestBodies/Expiry'
       responses:
@@ -235,6 +238,7 @@ paths:
           $ref: '#/components/responses/NotFound'
         "413":
           $ref: '#/components/responses/TooLarge'
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":
@@ -297,6 +301,8 @@ paths:
       tags: [links]
       summary: "Create a short link"
       security: [{bearer: []}, {apiKey: []}, {queryKey: []}]
+      parameters:
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody:
         $ref: '#/components/requestBodies/Shorten'
       responses:
@@ -315,6 +321,7 @@ paths:
           $ref: '#/components/responses/Conflict'
         "413":
           $ref: '#/components/responses/TooLarge'
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":
@@ -394,6 +401,8 @@ paths:
       tags: [links]
       summary: "Change the target or the title of a short link"
       security: [{bearer: []}, {apiKey: []}, {queryKey: []}, {deleteKey: []}, {queryDeleteKey: []}]
+      parameters:
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody:
         $ref: '#/components/requestBodies/LinkUpdate'
       responses:
@@ -414,6 +423,7 @@ paths:
           $ref: '#/components/responses/Conflict'
         "413":
           $ref: '#/components/responses/TooLarge'
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":
@@ -463,6 +473,7 @@ paths:
         - {name: expires_in, in: query, description: "A duration, such as 24h or 7 days 2 hours and 45 minutes, or never", schema: {type: string}}
         - {name: expires, in: query, description: "Same as expires_in", schema: {type: string}}
         - {name: expires_at, in: query, description: "YYYY-MM-DD or an RFC 3339 time; UTC if it has no offset", schema: {type: string}}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody:
         $ref: '#/components/requestBodies/Expiry'
       responses:
@@ -481,6 +492,7 @@ paths:
           $ref: '#/components/responses/NotFound'
         "413":
           $ref: '#/components/responses/TooLarge'
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":
@@ -571,6 +583,12 @@ components:
     queryKey: {type: apiKey, in: query, name: api_key}
     deleteKey: {type: apiKey, in: header, name: X-Delete-Key}
     queryDeleteKey: {type: apiKey, in: query, name: key}
+  parameters:
+    IdempotencyKey:
+      name: Idempotency-Key
+      in: header
+      description: "For seven days, a repeated request with the same key and credential has no effect, and its response has Idempotency-Replayed: true. Without a credential, it must be a random UUID."
+      schema: {type: string, minLength: 1, maxLength: 255}
   requestBodies:
     Create:
       description: >-
@@ -653,6 +671,10 @@ components:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
     TooLarge:
       description: "Too large"
+      content:
+        application/json: {schema: {$ref: '#/components/schemas/Error'}}
+    KeyReused:
+      description: "The Idempotency-Key was used for a different request"
       content:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
     Range:

@@ -10,6 +10,7 @@ import (
 
 	"github.com/julienschmidt/httprouter"
 
+	"ringbin/api/internal/retries"
 	"ringbin/api/paste69/internal/fetch"
 	"ringbin/api/paste69/pages"
 	"ringbin/api/site"
@@ -91,6 +92,7 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		d.WriteError(w, r, rec.Err)
 		return
 	}
+	retries.Announce(d.s, w, r)
 	d.router.ServeHTTP(w, r)
 }
 

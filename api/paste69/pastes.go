@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"strconv"
 	"strings"
 	"time"
 
@@ -116,6 +117,11 @@ func (c *call) createFromUpload(respond func(p meta.Paste, deleteKey string) err
 	if anonymous && !s.Settings().Paste69.AnonymousUploads {
 		return &storage.Error{Op: "paste69.createPaste", Kind: storage.KindUnauthenticated, Code: errcode.AnonymousDisabled}
 	}
+	if !c.typed { // a login is no credential that a retry could present
+		if err := c.acceptIdempotencyKey(""); err != nil {
+			return err
+		}
+	}
 	formPost := !c.plain && isBrowser(c.r) && isFormPost(c.r)
 	limit := s.Pastes.UploadLimit(c.caller)
 	in, err := openUpload(c.r, createOptions{Limit: limit, Keep: c.spoolBody, Typed: formPost || c.typed, OwnForm: c.typed, Hours: c.plain, Now: c.now, Anonymous: anonymous})
@@ -171,7 +177,21 @@ func (c *call) storePaste(in *upload) (p meta.Paste, deleteKey string, err error
 		return p, "", err
 	}
 	paste.Reserved = c.d.IsReservedID
-	return incoming.Commit(c.r.Context(), paste)
+
+	request := []string{
+		"create paste", incoming.CID().String(), paste.Filename, paste.Extension, paste.Charset, strconv.FormatBool(paste.Private), describeExpiry(paste.Expiry),
+	}
+	first, err := c.once(request, func() (err error) {
+		p, deleteKey, err = incoming.Commit(c.r.Context(), paste)
+		return err
+	})
+	if first == nil {
+		return p, deleteKey, err
+	}
+	return meta.Paste{
+		ID: first.ID, Account: c.caller.Account, CID: incoming.CID(), Filename: paste.Filename, Extension: paste.Extension, MediaType: paste.MediaType,
+		Private: paste.Private, Created: first.Created, Expires: first.Expires,
+	}, first.DeleteKey, nil
 }
 
 // fetchFromURL downloads the content of an upload by URL.
@@ -345,7 +365,10 @@ func (c *call) setPasteExpiry() error {
 	if err != nil {
 		return err
 	}
-	p, err := c.service().Pastes.SetPasteExpiry(c.r.Context(), c.caller, c.pasteID(), c.deleteKeyFromRequest(), e)
+	s, id, deleteKey := c.service().Pastes, c.pasteID(), c.deleteKeyFromRequest()
+	p, err := changeOnce(c, []string{"expire paste", id, describeExpiry(e)},
+		func() (meta.Paste, error) { return s.SetPasteExpiry(c.r.Context(), c.caller, id, deleteKey, e) },
+		func() (meta.Paste, error) { return s.FindManaged(c.r.Context(), c.caller, id, deleteKey) })
 	if err := c.countDeleteKeyFailure(c.withNotFoundMessage(err, noPaste)); err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"ringbin/api/web"
 	formfields "ringbin/api/web/fields"
 	"ringbin/node/service/notes"
+	"ringbin/storage/meta"
 )
 
 // userBody is the public part of an account.
@@ -137,7 +138,15 @@ func (c *call) createPaste() error {
 	if in.err != nil {
 		return in.err
 	}
-	made, err := c.service().Notes.CreateNote(c.r.Context(), c.caller, n)
+
+	var made meta.Note
+	first, err := c.once(n.Content, func() (err error) {
+		made, err = c.service().Notes.CreateNote(c.r.Context(), c.caller, n)
+		return err
+	})
+	if first != nil {
+		made = meta.Note{Hash: first.ID, Code: first.Code}
+	}
 	return c.respond(pasteMade{true, made.Hash, c.noteURL(made.Hash), c.shortURL(made.Code)}, err)
 }
 
@@ -148,11 +157,19 @@ func (c *call) editPaste() error {
 	if in.err != nil {
 		return in.err
 	}
-	if err := c.rejectBurnOnEdit(hash); err != nil {
-		return err
+
+	var content []byte
+	if e.Content != nil {
+		content = *e.Content
 	}
-	edited, err := c.service().Notes.EditNote(c.r.Context(), c.caller, hash, e)
-	return c.respond(pasteEdited{true, edited.Hash, c.noteURL(edited.Hash)}, err)
+	_, err := c.once(content, func() error {
+		if err := c.rejectBurnOnEdit(hash); err != nil {
+			return err
+		}
+		_, err := c.service().Notes.EditNote(c.r.Context(), c.caller, hash, e)
+		return err
+	})
+	return c.respond(pasteEdited{true, hash, c.noteURL(hash)}, err)
 }
 
 // rejectProtections returns an error if a write requests a protection under another API's name, or outside the body.

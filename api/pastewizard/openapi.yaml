@@ -100,6 +100,8 @@ paths:
       tags: [pastes]
       summary: "Create a paste"
       security: [{bearer: []}, {query: []}]
+      parameters:
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody: {$ref: '#/components/requestBodies/Create'}
       responses:
         "200": {$ref: '#/components/responses/PasteCreatedResponse'}
@@ -107,6 +109,7 @@ paths:
         "401": {$ref: '#/components/responses/Unauthenticated'}
         "403": {$ref: '#/components/responses/Forbidden'}
         "413": {$ref: '#/components/responses/TooLarge'}
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429": {$ref: '#/components/responses/RateLimited'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -116,6 +119,8 @@ paths:
       tags: [pastes]
       summary: "Update one of your pastes"
       security: [{bearer: []}, {query: []}]
+      parameters:
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody: {$ref: '#/components/requestBodies/Edit'}
       responses:
         "200": {$ref: '#/components/responses/PasteEditedResponse'}
@@ -125,6 +130,7 @@ paths:
         "404": {$ref: '#/components/responses/NotFound'}
         "410": {$ref: '#/components/responses/Gone'}
         "413": {$ref: '#/components/responses/TooLarge'}
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429": {$ref: '#/components/responses/RateLimited'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
@@ -244,6 +250,12 @@ components:
   securitySchemes:
     bearer: {type: http, scheme: bearer}
     query: {type: apiKey, in: query, name: token}
+  parameters:
+    IdempotencyKey:
+      name: Idempotency-Key
+      in: header
+      description: "For seven days, a repeated request with the same key and credential has no effect, and its response has Idempotency-Replayed: true."
+      schema: {type: string, minLength: 1, maxLength: 255}
   requestBodies:
     Read:
       required: true
@@ -342,6 +354,10 @@ components:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
     TooLarge:
       description: "The content is too large"
+      content:
+        application/json: {schema: {$ref: '#/components/schemas/Error'}}
+    KeyReused:
+      description: "The Idempotency-Key was used for a different request"
       content:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
     Internal:

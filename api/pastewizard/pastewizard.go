@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringbin/api/internal/retries"
 	"ringbin/api/site/forms"
 	"ringbin/api/site/highlight"
 	"ringbin/api/web"
@@ -98,6 +99,7 @@ func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rec.Dialect, rec.Render = accounts.APIPasteWizard, d.WriteError
 	d.setHeaders(w.Header())
 	web.SetContentPolicy(w.Header(), web.OnSite) // this API sends only JSON and plain text
+	retries.Announce(d.s, w, r)
 	if r.Method == http.MethodOptions {
 		d.servePreflight(w, r)
 		return

@@ -135,12 +135,23 @@ func otherStandardRules() []HeaderRule {
 			applied("A retry gets the first response",
 				"POST /api/content", "POST /api/content/:cid/extend", "DELETE /api/content/:cid", "POST /api/admin/accounts", "POST /api/admin/accounts/:id/deposit",
 				"POST /api/admin/accounts/:id/reversal"),
+			applied("A retry [has no second effect](guarantees.md#idempotency)", retriedItemWrites...),
+			rejected("A retry would create a second key: remove the header, and list the keys before you retry", "POST /v3/a", "/api/v1/token_create.php"),
 			harmless("Client libraries send it with every write. The request does what it asks for, but a retry does so again and can create a second item")),
 		rule(names("Content-Type"), applied("It selects how the body is parsed, or becomes the type of the content")),
 		rule(names("Cache-Control", "Content-Disposition", "Content-Language", "Expires"),
 			applied("The object keeps it", newObjects...), harmless("It describes the request. Other APIs have their own fields for a name and an expiry")),
 		rule(names("Content-Location", "Prefer"), harmless("HTTP lets a server ignore it, and the response does not claim to follow it")),
 	}
+}
+
+// retriedItemWrites are the routes of Paste69, JSONBin and PasteWizard that apply Idempotency-Key.
+var retriedItemWrites = []string{
+	"POST /p", "POST /", "POST /upload", "POST /documents", "PUT /", "PUT /:id", "/p/:id/expire", "/p/:id/expiry",
+	"POST /u", "POST /url", "POST /shorten", "PUT /u/:id", "/u/:id/expire", "/u/:id/expiry", "/url/:id/expire",
+	"POST /v3/b", "PUT /v3/b/:id", "/v3/b/:id/versions", "/v3/b/:id/meta/privacy", "/v3/b/:id/meta/name", "POST /v3/xl/b",
+	"POST /v3/c", "/v3/c/:id/meta/name", "/v3/c/:id/schemadoc/add", "/v3/c/:id/schemadoc/remove", "POST /v3/s", "PUT /v3/s/:id", "/v3/s/:id/meta/name",
+	"/api/v1/paste_create.php", "/api/v1/paste_edit.php",
 }
 
 // newObjects are the S3 operations that set the properties of a new object.

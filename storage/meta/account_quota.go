@@ -211,6 +211,9 @@ func (t *tx) checkIdempotencyQuota(h Header) {
 	if !ok {
 		return // the Idempotency-Key belongs to the operator, who has no account and no quota
 	}
+	if h.Idem.isSealed() {
+		requireAnonymousResultRoom(a)
+	}
 	t.requireStoredResultQuota(a)
 }
 

@@ -70,8 +70,11 @@ func (t *tx) putBinAccount(account string, a binAccount) {
 // newID makes the id of a new record, and returns it with the time of creation.
 func (a *binAccount) newID(now int64, random RandomID) (id string, created int64) {
 	a.Created = max(now, a.Created+1)
-	return fmt.Sprintf("%012x%x", a.Created, random[:]), a.Created
+	return random.IDAt(a.Created), a.Created
 }
+
+// IDAt returns the id of the record that was created with r at the given time.
+func (r RandomID) IDAt(created int64) string { return fmt.Sprintf("%012x%x", created, r[:]) }
 
 // requireRowAbsent refuses a new record if its key in the database is taken. This is very
 // unlikely: two accounts get the same id only in the same millisecond and with the same

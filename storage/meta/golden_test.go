@@ -436,7 +436,8 @@ var laterInValues = map[string]bool{
 	"Redeemed.Account.Number": true, "Redeemed.Account.Admin": true, "Redeemed.Account.Notes": true,
 	"Bin.XL": true, "BinUpdate.Bin.XL": true, "Cleared.Bin.XL": true, // in TestGoldenXLBin
 	"Bin.Modified": true, "BinUpdate.Bin.Modified": true, "Cleared.Bin.Modified": true, // in TestBinRecordsItsLastChange
-	"Header.Initiator": true, "Activity.By": true, "Activity.Edits": true, // in TestGoldenEdits
+	"Header.Idem.Sealed": true,                                              // in TestGoldenSealedResults
+	"Header.Initiator":   true, "Activity.By": true, "Activity.Edits": true, // in TestGoldenEdits
 	"Backup.Empty":         true, // in TestBackupsOfThisCluster
 	"InitCluster.Settings": true, // in the files of SetSettings
 	"Backup.Target":        true, // in TestGoldenActivities

@@ -150,6 +150,9 @@ func (t *tx) replayIdempotent(d decoded) (Result, bool) {
 	if string(known.Fingerprint) != string(idem.Fingerprint[:]) || known.Type != d.spec.typ {
 		table.AbortOnError(setRefusalOp(opReplay, refusalError(storage.KindMismatch, errcode.IdempotencyConflict, nil)))
 	}
+	if known.Outline != nil {
+		return Result{Value: none{}, Replayed: true}, true
+	}
 	r := known.toResult()
 	r.Replayed = true
 	return r, true

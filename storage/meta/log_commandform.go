@@ -54,7 +54,7 @@ func ValidateCommand(command []byte) (Level, error) {
 	if err != nil {
 		return 0, &storage.Error{Op: "meta.ValidateCommand", Kind: storage.KindInvalid, Text: "The request holds text that is not UTF-8", Err: err}
 	}
-	if d.header.Initiator != nil {
+	if d.header.Initiator != nil || d.header.Idem.isSealed() {
 		return max(Level8, d.spec.requiredLevel(d.body)), nil
 	}
 	if d.header.Temporary != nil || d.header.Facts != nil {
@@ -106,14 +106,16 @@ type spec struct {
 	apply       func(*tx, Header, Command) any
 	audit       func(Command, Result) targets
 	decodeValue func([]byte) (any, error)
+	zeroValue   any // of the result's type
 }
 
 // none is the value of commands that return nothing.
 type none struct{}
 
 func defineCommand[C, V any](typ commandType, name storedOp, apply func(*tx, Header, C) V, level Level, r rules, audit func(C, Result) targets) *spec {
+	var zero V
 	return &spec{
-		typ: typ, name: name, command: reflect.TypeFor[C](), level: level, rules: r,
+		typ: typ, name: name, command: reflect.TypeFor[C](), level: level, rules: r, zeroValue: zero,
 		decode: func(b []byte) (Command, error) {
 			var c C
 			err := table.Unmarshal(b, &c)
@@ -138,6 +140,11 @@ type storedResult struct {
 	Forget      int64           `cbor:"5,keyasint,omitempty"` // running time from which the result may be dropped; only set if it is stored under an Idempotency-Key
 	Fingerprint []byte          `cbor:"6,keyasint,omitempty"`
 	Replayed    bool            `cbor:"7,keyasint,omitempty"` // the result was found under the client's Idempotency-Key
+
+	// These replace Value under the key of a command with [Idempotency.Sealed].
+
+	Outline *Outline `cbor:"8,keyasint,omitempty"`
+	Sealed  []byte   `cbor:"9,keyasint,omitempty"`
 }
 
 // storedError is the error of a refused command. It has exactly one encoding, so that

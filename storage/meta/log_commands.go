@@ -21,9 +21,13 @@ type Actor struct {
 // Idempotency is a client's Idempotency-Key, hashed, with a fingerprint of the request
 // that it came with. A different request with the same key is refused.
 type Idempotency struct {
-	Scope       string   `cbor:"1,keyasint"` // the account's id, or "operator"
+	Scope       string   `cbor:"1,keyasint"` // the account's id, "operator", or "" for anonymous clients
 	Key         [32]byte `cbor:"2,keyasint"`
 	Fingerprint [32]byte `cbor:"3,keyasint"`
+
+	// Sealed is stored with an [Outline] in place of the result. Only the client's retry can decrypt it. The [Result]
+	// of a replay then has no value. From Level8 on.
+	Sealed []byte `cbor:"4,keyasint,omitempty"`
 }
 
 // Header precedes every command in the Raft log.

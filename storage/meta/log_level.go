@@ -100,6 +100,7 @@ const (
 	//   - restored buckets: [BucketUndo].DeletedAs;
 	//   - the event log: entries have an [Initiator], and an [Edit] for each changed value;
 	//   - bins: undo restores the versions of one whose first record was taken down;
+	//   - pastes, links, notes and bins: [Idempotency].Sealed;
 	//   - moves: [MoveObjects], and [ForgetDisplaced].Rows;
 	//   - uploads: a renewal follows its filename, [KeepLostUpload], [Entry].Renewal, a cost limit in [CommitUpload],
 	//     and [Resumable];

@@ -74,6 +74,10 @@ func (t *tx) storeCommandResult(d decoded, r Result) {
 		return // a refusal is not stored under the client's Idempotency-Key
 	}
 	t.dropExpiredIdempotencyKey(idem.Scope, idem.Key)
+	if idem.isSealed() {
+		outline, _ := outlineOf(r.Value)
+		s.Value, s.Outline, s.Sealed = nil, &outline, idem.Sealed
+	}
 	s.Forget, s.Fingerprint = t.now.Running+idemKept, idem.Fingerprint[:]
 	table.Put(t, idempotencyRowKey(idem.Scope, idem.Key), s)
 	t.queues.idem.RecordAdded(s.Forget)

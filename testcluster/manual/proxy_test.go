@@ -87,7 +87,6 @@ func useProxy(t *testing.T, server, user machine) {
 	server.must(`export RINGBIN_CONFIG=/etc/ringbin/ringbin.toml
 		account=$(ringbin account create --email ada@example.com --name Ada --balance-cents 1000)`)
 	key := server.must("ringbin key create --account $account --name a")
-	pasteKey := server.must("ringbin key create --account $account --name c --api paste69")
 	s3Key := strings.ReplaceAll(server.must("ringbin key create --account $account --name b --api s3"), " ", ":")
 
 	user.must(`export RINGBIN_URL=https://a.example RINGBIN_KEY=` + key + `
@@ -105,9 +104,7 @@ func useProxy(t *testing.T, server, user machine) {
 	url, target := "https://a.example/probes/"+strings.Repeat("%C3%A4", 512), "https://example.com/"+strings.Repeat("a", 8192-20)
 	user.must("s3 -H x-amz-meta-a:" + strings.Repeat("m", 2000) + " -H cache-control:" + strings.Repeat("c", 6000) + " -T big " + url)
 	user.must("s3 " + url + " -o back\ncmp big back")
-	// curl speaks HTTP/2 with Caddy and Traefik, which avoids the truncated responses that the page describes.
-	user.must(`curl -fsS -H "Authorization: Bearer ` + pasteKey + `" -d ending=longest -d url=` + target + ` https://a.example/u`)
-	if got := user.must(`curl -fsS -o /dev/null -w '%header{location}' https://a.example/u/longest`); got != target {
+	if got := user.must(`curl -fsS -o /dev/null -w '%header{location}' "$(ringbin shorten --quiet ` + target + `)"`); got != target {
 		t.Errorf("a long link leads to %.200q", got)
 	}
 	link := user.must("curl -fsS -H 'X-Forwarded-Host: other.example' -H 'X-Forwarded-Proto: http' -o /dev/null -w '%header{content-location}' https://a.example/healthz")

@@ -17,6 +17,7 @@ paths:
         - {name: expires, in: query, description: "Same as expires_in; with plain_links and a multipart body also a number of hours, or the end in Unix milliseconds", schema: {type: string}}
         - {name: expires_at, in: query, description: "YYYY-MM-DD or an RFC 3339 time; UTC if it has no offset", schema: {type: string}}
         - {name: private, in: query, description: "Readable only with the key", schema: {type: string}}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody:
         $ref: '#/components/requestBodies/Create'
       responses:
@@ -37,6 +38,7 @@ paths:
           $ref: '#/components/responses/Forbidden'
         "413":
           $ref: '#/components/responses/TooLarge'
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":
@@ -48,6 +50,8 @@ paths:
       tags: [pastes]
       summary: "Create a paste from the raw body, for curl -T -"
       security: [{}, {bearer: []}, {apiKey: []}, {queryKey: []}]
+      parameters:
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody:
         required: true
         content:
@@ -65,6 +69,7 @@ paths:
           $ref: '#/components/responses/Forbidden'
         "413":
           $ref: '#/components/responses/TooLarge'
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":
@@ -101,6 +106,7 @@ paths:
         - {name: expires, in: query, description: "Same as expires_in", schema: {type: string}}
         - {name: expires_at, in: query, description: "YYYY-MM-DD or an RFC 3339 time; UTC if it has no offset", schema: {type: string}}
         - {name: private, in: query, description: "Readable only with the key", schema: {type: string}}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody:
         $ref: '#/components/requestBodies/Create'
       responses:
@@ -121,6 +127,7 @@ paths:
           $ref: '#/components/responses/Forbidden'
         "413":
           $ref: '#/components/responses/TooLarge'
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":
@@ -133,6 +140,8 @@ paths:
       tags: [pastes]
       summary: "Create a paste from the raw body, for hastebin clients"
       security: [{}, {bearer: []}, {apiKey: []}, {queryKey: []}]
+      parameters:
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody:
         required: true
         content:
@@ -156,6 +165,7 @@ paths:
           $ref: '#/components/responses/Forbidden'
         "413":
           $ref: '#/components/responses/TooLarge'
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":
@@ -268,6 +278,8 @@ paths:
       tags: [pastes]
       summary: "Create a paste from the raw body, named after the path, for curl -T. The name may equal another route"
       security: [{}, {bearer: []}, {apiKey: []}, {queryKey: []}]
+      parameters:
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody:
         required: true
         content:
@@ -285,6 +297,7 @@ paths:
           $ref: '#/components/responses/Forbidden'
         "413":
           $ref: '#/components/responses/TooLarge'
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":
@@ -452,6 +465,7 @@ paths:
         - {name: expires_in, in: query, description: "A duration, such as 24h or 7 days 2 hours and 45 minutes, or never", schema: {type: string}}
         - {name: expires, in: query, description: "Same as expires_in", schema: {type: string}}
         - {name: expires_at, in: query, description: "YYYY-MM-DD or an RFC 3339 time; UTC if it has no offset", schema: {type: string}}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody:
         $ref: '#/components/requestBodies/Expiry'
       responses:
@@ -470,6 +484,7 @@ paths:
           $ref: '#/components/responses/NotFound'
         "413":
           $ref: '#/components/responses/TooLarge'
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":
@@ -697,6 +712,8 @@ paths:
       tags: [links]
       summary: "Create a short link"
       security: [{bearer: []}, {apiKey: []}, {queryKey: []}]
+      parameters:
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody:
         $ref: '#/components/requestBodies/Shorten'
       responses:
@@ -715,6 +732,7 @@ paths:
           $ref: '#/components/responses/Conflict'
         "413":
           $ref: '#/components/responses/TooLarge'
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":
@@ -727,6 +745,8 @@ paths:
       tags: [links]
       summary: "Create a short link"
       security: [{bearer: []}, {apiKey: []}, {queryKey: []}]
+      parameters:
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody:
         $ref: '#/components/requestBodies/Shorten'
       responses:
@@ -745,6 +765,7 @@ paths:
           $ref: '#/components/responses/Conflict'
         "413":
           $ref: '#/components/responses/TooLarge'
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":
@@ -822,6 +843,7 @@ paths:
         - {name: expires_in, in: query, description: "A duration, such as 24h or 7 days 2 hours and 45 minutes, or never", schema: {type: string}}
         - {name: expires, in: query, description: "Same as expires_in", schema: {type: string}}
         - {name: expires_at, in: query, description: "YYYY-MM-DD or an RFC 3339 time; UTC if it has no offset", schema: {type: string}}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody:
         $ref: '#/components/requestBodies/Expiry'
       responses:
@@ -840,6 +862,7 @@ paths:
           $ref: '#/components/responses/NotFound'
         "413":
           $ref: '#/components/responses/TooLarge'
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":
@@ -858,6 +881,7 @@ paths:
         - {name: expires_in, in: query, description: "A duration, such as 24h or 7 days 2 hours and 45 minutes, or never", schema: {type: string}}
         - {name: expires, in: query, description: "Same as expires_in", schema: {type: string}}
         - {name: expires_at, in: query, description: "YYYY-MM-DD or an RFC 3339 time; UTC if it has no offset", schema: {type: string}}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
       requestBody:
         $ref: '#/components/requestBodies/Expiry'
       responses:
@@ -876,6 +900,7 @@ paths:
           $ref: '#/components/responses/NotFound'
         "413":
           $ref: '#/components/responses/TooLarge'
+        "422": {$ref: '#/components/responses/KeyReused'}
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":

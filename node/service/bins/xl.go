@@ -30,7 +30,7 @@ func (s *Service) BeginXL(ctx context.Context, c accounts.Caller) (*IncomingXL, 
 		return nil, err
 	}
 	claim := content.Claim{Account: c.Account}
-	if err := s.content.CheckLimits(ctx, claim, -1); err != nil {
+	if err := s.content.CheckLimits(ctx, claim, -1); err != nil && !s.state.IsRepeated(ctx) {
 		return nil, err
 	}
 	if err := s.content.CheckLeader(); err != nil {
@@ -53,6 +53,9 @@ func (in *IncomingXL) Read(ctx context.Context, record io.Reader, limit int64) e
 
 // Size returns the length of the record in bytes. Read must have succeeded.
 func (in *IncomingXL) Size() int64 { return in.received.CID.Size() }
+
+// CID returns the CID of the record. Read must have succeeded.
+func (in *IncomingXL) CID() storage.CID { return in.received.CID }
 
 // Commit sends the uploaded document to the nodes that will store it, and creates the bin. Before it
 // sends anything, it checks that the account's quota has room.

@@ -57,6 +57,7 @@ func (s *Service) CreateLink(ctx context.Context, c accounts.Caller, l NewLink) 
 		return meta.Link{}, "", err
 	}
 	deleteKey := ids.Random(deleteKeySymbols)
+	state.KeepDeleteKey(ctx, deleteKey)
 	create := func(id string) (meta.Link, error) {
 		made, err := state.Submit[meta.Link](ctx, s.state, c, meta.CreateLink{
 			ID: id, Account: c.Account, Destination: l.Destination, Title: l.Title, Created: now, Expires: expires,
@@ -115,6 +116,11 @@ func linkOwnership(l meta.Link) owned { return owned{account: l.Account, deleteK
 // OwnLink returns a short link if the caller owns it, and an error otherwise.
 func (s *Service) OwnLink(ctx context.Context, c accounts.Caller, id string) (meta.Link, error) {
 	return s.findManagedLink(ctx, "pastes.OwnLink", c, id, "", accounts.See)
+}
+
+// FindManagedLink returns a short link that the caller may change.
+func (s *Service) FindManagedLink(ctx context.Context, c accounts.Caller, id, deleteKey string) (meta.Link, error) {
+	return s.findManagedLink(ctx, "pastes.FindManagedLink", c, id, deleteKey, accounts.Change)
 }
 
 // findManagedLink finds a short link that the caller may change, as its owner or with

@@ -69,7 +69,7 @@ func (s *Service) Begin(ctx context.Context, c accounts.Caller, a Announcement) 
 		}
 	}
 	claim := content.Claim{Account: c.Account, Anonymous: c.Account == ""}
-	if err := s.content.CheckLimits(ctx, claim, a.ContentLength); err != nil {
+	if err := s.content.CheckLimits(ctx, claim, a.ContentLength); err != nil && !s.state.IsRepeated(ctx) {
 		return nil, err
 	}
 	if err := s.content.CheckLeader(); err != nil {
@@ -130,8 +130,11 @@ func (in *Incoming) Read(ctx context.Context, body io.Reader) (err error) {
 // Head returns the first 3072 bytes of the content.
 func (in *Incoming) Head() []byte { return in.received.Head }
 
-// Commit stores the paste. It returns the paste and the secret key for deleting it. Only a hash of that key is
-// stored, so it can't be shown again.
+// CID returns the CID of the content.
+func (in *Incoming) CID() storage.CID { return in.received.CID }
+
+// Commit stores the paste. It returns the paste and the secret key for deleting it. The paste has only a hash of
+// that key, so only a retry can get it again.
 func (in *Incoming) Commit(ctx context.Context, p NewPaste) (meta.Paste, string, error) {
 	s, c := in.s, in.caller
 	// The options may have changed since Begin, so they are checked again.
@@ -144,6 +147,7 @@ func (in *Incoming) Commit(ctx context.Context, p NewPaste) (meta.Paste, string,
 		return meta.Paste{}, "", err
 	}
 	deleteKey := ids.Random(deleteKeySymbols)
+	state.KeepDeleteKey(ctx, deleteKey)
 	cmd := meta.CreatePaste{
 		Account: c.Account, CID: in.received.CID, Filename: p.Filename, Extension: p.Extension, MediaType: p.MediaType,
 		UTF8: p.UTF8, Charset: p.Charset, Private: p.Private, Created: now, Expires: expires, DeleteKey: sha256.Sum256([]byte(deleteKey)),

@@ -38,6 +38,13 @@ func (s *State) propose(ctx context.Context, a Actor, cmd meta.Command, idem *me
 		return meta.Result{}, err
 	}
 
+	if r := retryOf(ctx); r.appliesTo(cmd) {
+		var err error
+		if idem, err = r.seal(cmd); err != nil {
+			return meta.Result{}, err
+		}
+	}
+
 	h := meta.Header{Actor: a.Actor(), Idem: idem}
 	if s.Applied.Level() >= meta.Level8 {
 		h.Initiator = audit.From(ctx).Initiator(cmd)
@@ -59,6 +66,9 @@ func (s *State) propose(ctx context.Context, a Actor, cmd meta.Command, idem *me
 	}
 	if err == nil && res.Err != nil {
 		err = access.ExplainStored(res.Err)
+	}
+	if err == nil && res.Replayed && len(idem.Sealed) > 0 {
+		return meta.Result{}, errReplayed
 	}
 	audit.From(ctx).AddCommand(cmd, res, err)
 	return res, err

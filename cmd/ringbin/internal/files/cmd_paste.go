@@ -22,22 +22,10 @@ import (
 	"ringbin/storage/quantity"
 )
 
-// pastedMax is the maximum size, in bytes, of the response to a request that creates a paste.
-const pastedMax = 16 << 10
-
 // pasted has the links of a new paste.
 type pasted struct {
 	URL    string `json:"url"`
 	Delete string `json:"delete_url"`
-}
-
-// parsePasteResponse reads the links of a new paste from a response.
-func parsePasteResponse(resp *http.Response) (pasted, error) {
-	text, err := io.ReadAll(io.LimitReader(resp.Body, pastedMax))
-	if err != nil {
-		return pasted{}, err
-	}
-	return pasted{URL: strings.TrimSpace(string(text)), Delete: resp.Header.Get("X-Url-Delete")}, nil
 }
 
 // print prints the link, and on a terminal also how to delete it.
@@ -223,7 +211,6 @@ func (p *newPaste) send(c *client.Client, in *input) (pasted, error) {
 	r := client.Request{
 		Method: http.MethodPost,
 		Path:   "/p?" + pasteQuery(p.name, p.expires, p.private),
-		Once:   true,
 		Header: map[string]string{"Accept": "text/plain", "Content-Type": "application/octet-stream"},
 	}
 	if in.cid.Size() >= ExpectFrom {
@@ -231,15 +218,15 @@ func (p *newPaste) send(c *client.Client, in *input) (pasted, error) {
 	}
 
 	sending := p.Progress().NewTask(inputLabel(in.name), in.cid.Size())
-	resp, err := sendWithBody(p.Cmd, c, in, r, sending)
+	send := func(r client.Request) (*http.Response, error) { return sendWithBody(p.Cmd, c, in, r, sending) }
+	made, err := creation{client: c, kind: "paste", request: r, send: send}.run(p.Cmd.Context())
 	if p.anonymous && cli.HasStatus(err, http.StatusUnauthorized) {
 		return pasted{}, fmt.Errorf("%w. Omit --anonymous to paste with your key", err)
 	}
 	if err != nil {
 		return pasted{}, explainPasteError(err, c)
 	}
-	defer func() { _ = resp.Body.Close() }()
-	return parsePasteResponse(resp)
+	return pasted{URL: strings.TrimSpace(string(made.body)), Delete: made.header.Get("X-Url-Delete")}, nil
 }
 
 // parseNoteExpiry translates the value of --expires for PasteWizard.
@@ -303,10 +290,6 @@ func (p *newPaste) sendNote(c *client.Client, in *input, password *pastePassword
 		body.Privacy = "private"
 	}
 
-	var link pasted
-	err = c.CallOnce(p.Cmd.Context(), http.MethodPost, "/api/v1/paste_create.php", body, &link)
-	if client.Unclear(err) {
-		return link, fmt.Errorf("%w. The paste may have been created: check the dashboard", err)
-	}
+	link, err := createFromJSON(p.Cmd.Context(), c, "paste", "/api/v1/paste_create.php", body)
 	return link, explainPasteError(err, c)
 }

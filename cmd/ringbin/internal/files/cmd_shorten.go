@@ -1,9 +1,6 @@
 package files
 
 import (
-	"fmt"
-	"net/http"
-
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
@@ -46,11 +43,7 @@ key or a Paste69 key. Anyone can follow the link, and "ringbin rm LINK" deletes 
 			}
 		}
 
-		var link pasted
-		err := c.CallOnce(cmd.Context(), http.MethodPost, "/u", in, &link)
-		if client.Unclear(err) {
-			return fmt.Errorf("%w. The link may have been created: check the dashboard", err)
-		}
+		link, err := createFromJSON(cmd.Context(), c, "link", "/u", in)
 		if err != nil {
 			return explainPasteError(err, c)
 		}

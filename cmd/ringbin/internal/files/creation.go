@@ -1,0 +1,154 @@
+package files
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"ringbin/api/client"
+	"ringbin/cmd/internal/exitcode"
+	"ringbin/storage/errcode"
+)
+
+// Limits of the response to a [creation].
+const (
+	createdMax    = 1 << 20 // bytes; a link's destination appears four times
+	createdWithin = 10 * time.Second
+	createdTries  = 5 // responses that may break off
+)
+
+// creation is a request that creates a paste or a short link.
+type creation struct {
+	client  *client.Client
+	kind    string // of the item, for messages
+	request client.Request
+	send    func(client.Request) (*http.Response, error)
+}
+
+// created is the whole response to a [creation].
+type created struct {
+	header http.Header
+	body   []byte
+}
+
+// createFromJSON runs a creation whose request and response are JSON.
+func createFromJSON[T any](ctx context.Context, c *client.Client, kind, path string, in T) (link pasted, err error) {
+	body, err := json.Marshal(in)
+	if err != nil {
+		return link, err
+	}
+	r := client.Request{
+		Method: http.MethodPost,
+		Path:   path,
+		Header: map[string]string{"Accept": "application/json", "Content-Type": "application/json"},
+		Body: func() (io.ReadCloser, int64, error) {
+			return io.NopCloser(bytes.NewReader(body)), int64(len(body)), nil
+		},
+	}
+	send := func(r client.Request) (*http.Response, error) { return c.Do(ctx, r) }
+
+	made, err := creation{client: c, kind: kind, request: r, send: send}.run(ctx)
+	if err != nil {
+		return link, err
+	}
+	if err := json.Unmarshal(made.body, &link); err != nil {
+		return link, fmt.Errorf("unexpected response: %w", err)
+	}
+	return link, nil
+}
+
+// run creates at most one item. It retries after an unknown outcome only if the cluster applies Idempotency-Key.
+func (n creation) run(ctx context.Context) (created, error) {
+	supported, err := n.supportsKeys(ctx)
+	if err != nil {
+		return created{}, err
+	}
+	if !supported {
+		return n.sendWithoutKey()
+	}
+
+	made, err := n.sendWithKey()
+	if e, responded := errors.AsType[*client.Error](err); responded && e.Code() == errcode.InsufficientStorage {
+		return n.sendWithoutKey() // the quota may allow the item, but no further stored result
+	}
+	return made, err
+}
+
+// supportsKeys asks whether the cluster applies Idempotency-Key, which 1.4.0 and a cluster in an upgrade from it ignore.
+func (n creation) supportsKeys(ctx context.Context) (bool, error) {
+	path, _, _ := strings.Cut(n.request.Path, "?")
+	resp, err := n.client.Do(ctx, client.Request{Method: http.MethodOptions, Path: path})
+	if _, refused := errors.AsType[*client.Error](err); refused && !errors.Is(err, client.ErrTimeout) {
+		return false, nil // a proxy may refuse the method, and the request itself reports any other cause
+	}
+	if err != nil {
+		return false, err
+	}
+	_ = resp.Body.Close() // it is empty
+	return resp.Header.Get("Idempotency-Supported") == "true", nil
+}
+
+func (n creation) sendWithoutKey() (created, error) {
+	r := n.request
+	r.Once = true
+	resp, err := n.send(r)
+	if client.Unclear(err) {
+		return created{}, n.warnOfItem(err)
+	}
+	if err != nil {
+		return created{}, err
+	}
+	made, err := readCreated(resp)
+	return made, n.warnOfItem(err)
+}
+
+// sendWithKey also repeats the request if its response breaks off, which the client leaves to its caller.
+func (n creation) sendWithKey() (created, error) {
+	r := n.request
+	r.Header = maps.Clone(r.Header)
+	r.Header["Idempotency-Key"] = uuid.NewString() // the form that anonymous clients need
+	for try := 1; ; try++ {
+		resp, err := n.send(r)
+		mayExist := try > 1 || client.Unclear(err) || errors.Is(err, client.ErrTimeout)
+		if err != nil && mayExist {
+			return created{}, n.warnOfItem(err)
+		}
+		if err != nil {
+			return created{}, err
+		}
+
+		made, err := readCreated(resp)
+		if err == nil || try == createdTries {
+			return made, n.warnOfItem(err)
+		}
+		n.client.Skip()
+	}
+}
+
+// warnOfItem extends the error of a request that may have been carried out. err may be nil.
+func (n creation) warnOfItem(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%w. The %s may have been created: check the dashboard", err, n.kind)
+}
+
+// readCreated reads and closes a response.
+func readCreated(resp *http.Response) (created, error) {
+	closeBody := func() { _ = resp.Body.Close() } // it is only read
+	defer closeBody()
+	overdue := time.AfterFunc(createdWithin, closeBody)
+	defer overdue.Stop()
+
+	body, err := io.ReadAll(io.LimitReader(resp.Body, createdMax))
+	return created{header: resp.Header, body: body}, exitcode.Attach(exitcode.Unavailable, err)
+}
