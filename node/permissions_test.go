@@ -135,6 +135,7 @@ func TestWhichPeersAreMembers(t *testing.T) {
 
 	s := rpcServer{n}
 	for name, call := range map[string]any{
+		"BinTurn":          s.BinTurn,
 		"BlobUses":         s.BlobUses,
 		"CheckDrives":      s.CheckDrives,
 		"ProbeDrives":      s.ProbeDrives,

@@ -75,7 +75,7 @@ func newService(n *Node, geoIP *counters.Countries, bodies *spool.Spool) *Servic
 	}
 	s.Content = content.New(st, s.Accounts, s.Limits, n.replicas, n.requestReceipt, resources)
 	s.Pastes = pastes.New(st, s.Accounts, s.Content, s.Counts, n.store)
-	s.Bins = bins.New(st, s.Content)
+	s.Bins = bins.New(st, s.Content, bins.Cluster{OtherLeader: n.otherLeader, Ask: n.peers.BinTurn})
 	s.Notes = notes.New(st, s.Accounts, s.Content, s.Counts, n.keys.Sealer, n.trust)
 	s.Transfer = transfer.New(st, s.Accounts, s.Content, s.Notes)
 	s.Objects = objects.New(st, s.Accounts, s.Content, n.keys.Sealer, n.cfg.S3Domain)

@@ -61,7 +61,8 @@ func (c *call) authenticateIfKeySent(b meta.Bin, right string) error {
 		access = ""
 	}
 	if err := c.authenticate(master, access); err != nil {
-		if c.r.Method == put && storage.KindOf(err) != storage.KindUnauthenticated {
+		isUpdate := c.r.Method == put || c.r.Method == patch
+		if isUpdate && storage.KindOf(err) != storage.KindUnauthenticated {
 			return err // the key could not be checked, and the owner's update must not run as anonymous
 		}
 		return c.rateLimitAnonymous()

@@ -68,10 +68,11 @@ type route struct {
 }
 
 const (
-	get  = http.MethodGet
-	post = http.MethodPost
-	put  = http.MethodPut
-	del  = http.MethodDelete
+	get   = http.MethodGet
+	post  = http.MethodPost
+	put   = http.MethodPut
+	patch = http.MethodPatch
+	del   = http.MethodDelete
 )
 
 // routes returns all routes. Their order does not matter: the router tries literals
@@ -91,6 +92,7 @@ func routes(s *node.Service) []route {
 		{get, "/v3/b/:id", none, binRead, (*call).readBin},
 		{get, "/v3/b/:id/:version", none, binRead, (*call).readBin},
 		{put, "/v3/b/:id", record, binUpdate, (*call).updateBin},
+		{patch, "/v3/b/:id", record, binUpdate, (*call).patchBin},
 		{del, "/v3/b/:id", none, binDelete, (*call).deleteBin},
 		{get, "/v3/b/:id/latest", none, binRead, (*call).readLatest},
 		{get, "/v3/qs/:id", none, binRead, (*call).readLatest}, // undocumented, but many clients use it

@@ -17,6 +17,10 @@ const (
 	invalidForm     = "Invalid multipart/form-data. Please send the record as the file xlbin"
 	blankBin        = "Bin cannot be blank"
 
+	needPatchType = "You need to pass Content-Type set to application/merge-patch+json"
+	blankPatch    = "Patch cannot be blank"
+	invalidPatch  = "Cannot apply the patch"
+
 	invalidBinID        = "Invalid Bin Id provided"
 	invalidVersion      = "Bin version is invalid"
 	noVersion           = "Bin version not found"

@@ -160,6 +160,33 @@ paths:
         "429": {$ref: '#/components/responses/RateLimited'}
         "500": {$ref: '#/components/responses/Internal'}
         "503": {$ref: '#/components/responses/Unavailable'}
+    patch:
+      operationId: patchBin
+      tags: [bins]
+      summary: "Change a part of a bin's newest record with a JSON Merge Patch. For a private bin, an access key needs the permissions update and read"
+      security: [{}, {master: []}, {access: []}]
+      parameters:
+        - {name: X-Bin-Versioning, in: header, description: "Whether to store the record as a new version", schema: {type: string}}
+        - {name: If-Match, in: header, description: "ETags, or *", schema: {type: string}}
+        - {name: If-None-Match, in: header, description: "ETags, or *", schema: {type: string}}
+        - {$ref: '#/components/parameters/IdempotencyKey'}
+      requestBody:
+        required: true
+        content:
+          application/merge-patch+json: {schema: {type: object, additionalProperties: true}}
+          application/json: {schema: {type: object, additionalProperties: true}}
+      responses:
+        "200": {$ref: '#/components/responses/BinUpdatedResponse'}
+        "400": {$ref: '#/components/responses/InvalidOrMismatch'}
+        "401": {$ref: '#/components/responses/Unauthenticated'}
+        "403": {$ref: '#/components/responses/Forbidden'}
+        "404": {$ref: '#/components/responses/NotFound'}
+        "412": {$ref: '#/components/responses/Changed'}
+        "413": {$ref: '#/components/responses/TooLarge'}
+        "422": {$ref: '#/components/responses/KeyReused'}
+        "429": {$ref: '#/components/responses/RateLimited'}
+        "500": {$ref: '#/components/responses/Internal'}
+        "503": {$ref: '#/components/responses/Unavailable'}
     delete:
       operationId: deleteBin
       tags: [bins]

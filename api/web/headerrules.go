@@ -68,7 +68,7 @@ func bodyRules() []HeaderRule {
 			harmless("HTTP defines it only for GET, and a POST may read a paste", http.MethodPost),
 			harmless(whole).when("it is `bytes=0-`", valueIs("bytes=0-")), rejected("A write cannot change a part of an item: remove the header to change all of it")),
 		rule(names("X-JSON-Path"),
-			rejected("A write cannot change a part of a record: read the record, change it, and send all of it without this header",
+			rejected("It selects a part only for reads: remove it, and send the whole record with PUT, or a bin's changes with PATCH",
 				"/v3/b/:id", "/v3/b/:id/versions", "/v3/xl/b/:id", "/v3/s/:id"),
 			harmless("The request replaces or deletes no record")),
 		rule(names("Upload-Offset", "X-Goog-Upload-Offset"), harmless(whole).when("it is `0`", valueIs("0")), rejected(resume)),
@@ -149,7 +149,7 @@ func otherStandardRules() []HeaderRule {
 var retriedItemWrites = []string{
 	"POST /p", "POST /", "POST /upload", "POST /documents", "PUT /", "PUT /:id", "/p/:id/expire", "/p/:id/expiry",
 	"POST /u", "POST /url", "POST /shorten", "PUT /u/:id", "/u/:id/expire", "/u/:id/expiry", "/url/:id/expire",
-	"POST /v3/b", "PUT /v3/b/:id", "/v3/b/:id/versions", "/v3/b/:id/meta/privacy", "/v3/b/:id/meta/name", "POST /v3/xl/b",
+	"POST /v3/b", "PUT /v3/b/:id", "PATCH /v3/b/:id", "/v3/b/:id/versions", "/v3/b/:id/meta/privacy", "/v3/b/:id/meta/name", "POST /v3/xl/b",
 	"POST /v3/c", "/v3/c/:id/meta/name", "/v3/c/:id/schemadoc/add", "/v3/c/:id/schemadoc/remove", "POST /v3/s", "PUT /v3/s/:id", "/v3/s/:id/meta/name",
 	"/api/v1/paste_create.php", "/api/v1/paste_edit.php",
 }

@@ -140,6 +140,8 @@ func (s *stub) RemoveDrive(_ context.Context, q RemoveDriveRequest) (storage.Dri
 	return storage.DriveStatus{Path: q.Path, State: storage.DriveRemoving}, s.err
 }
 
+func (*stub) BinTurn(_ context.Context, q BinTurnRequest) (uint64, error) { return q.End, nil }
+
 func (s *stub) RequestRateGrant(_ context.Context, q WindowRequest) (WindowReply, error) {
 	s.record(q)
 	return WindowReply{Granted: q.Want, Window: 1 << 40, RemainingMillis: 59_999}, s.err
@@ -262,6 +264,7 @@ func TestControlCalls(t *testing.T) {
 	}
 	counted := WindowRequest{Key: "rate/7", Limit: 60, Want: 1 << 40}
 	must0(t, WindowReply{Granted: 1 << 40, Window: 1 << 40, RemainingMillis: 59_999})(r.RequestRateGrant(ctx, "server", counted))
+	must0(t, uint64(7))(r.BinTurn(ctx, "server", BinTurnRequest{Bin: "a", End: 7}))
 	for _, held := range []bool{true, false} {
 		r.back.held = held
 		if got, ok, err := r.ConfirmBlob(ctx, "server", someCID); err != nil || ok != held || got != r.back.receipt {

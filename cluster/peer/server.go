@@ -81,6 +81,8 @@ func NewServer(b Backend, o ServerOptions) *Server {
 	mux.HandleFunc("POST "+pathGone, s.wrapHandler(s.controls, noArgumentHandler(controlTimeout, b.WasRemoved)))
 	mux.HandleFunc("POST "+pathLogs, s.wrapHandler(s.controls, cborRPCHandler(controlBytesMax, controlTimeout, b.RequestLogs)))
 	mux.HandleFunc("POST "+pathWindow, s.wrapHandler(s.controls, cborRPCHandler(controlBytesMax, windowTimeout, b.RequestRateGrant)))
+	binTurns := make(chan struct{}, binTurnsMax)
+	mux.HandleFunc("POST "+pathBinTurn, s.wrapHandler(binTurns, cborRPCHandler(controlBytesMax, controlTimeout, b.BinTurn)))
 	s.http = drain.New(&http.Server{
 		Handler: mux, ReadHeaderTimeout: headerTimeout, IdleTimeout: 2 * idleTimeout, MaxHeaderBytes: headerBytesMax,
 		ConnContext: withCaller,

@@ -112,6 +112,8 @@ type Backend interface {
 	RequestLogs(ctx context.Context, query []byte) ([]byte, error)
 	// RequestRateGrant lets the calling node serve more API requests for a key, up to the key's per-minute rate limit.
 	RequestRateGrant(ctx context.Context, q WindowRequest) (WindowReply, error)
+	// BinTurn begins or ends the calling node's turn to patch a bin. It returns the ticket of a turn that has begun, or 0.
+	BinTurn(ctx context.Context, q BinTurnRequest) (uint64, error)
 }
 
 // WindowRequest asks for permission to admit more requests in the current minute (window) of a

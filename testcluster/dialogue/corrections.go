@@ -27,6 +27,7 @@ var Corrections = []Correction{
 	{"hashbin/targets.txtar", `example.net/", "overtaking": true}`, `example.net/", "overtaking": true, "accounts": []}`, openTarget},
 	{"paste69/keys_log.txtar", "the key at once --\nGET ", "the key at once --\nPOST ", "a mail scanner that followed the link received the key"},
 	{"jsonbin/versions.txtar", "ETag: \"5-297e6455\"\n\n{\"n\":2}", "ETag: \"v0-5-297e6455\"\n\n{\"n\":2}", "an update with the base record's ETag destroyed a newer version"},
+	{"jsonbin/routes.txtar", "PATCH /v3/b/", "POST /v3/b/", "PATCH was refused, although the preflight response offered it"},
 	{"paste69/content_ids.txtar", "GET /p/list\nAuthorization: Bearer $HASHKEY\n", "GET /p/list?api_key=$HASHKEY\n", accountKey},
 	{"paste69/content_ids.txtar", "this looks like a full-access (HashBin) key, but", `send a full-access (HashBin) key as "Authorization: Bearer KEY", never in a URL. Elsewhere,`, accountKey},
 	{"paste69/keys_log.txtar", ": this looks like a full-access (HashBin) key, but a Paste69 key is required. Get it with: ringbin key create --api paste69 --name NAME", "", accountKey},

@@ -25,7 +25,7 @@ func newRig(t *testing.T) rig {
 	owners, st := accountstest.New(t)
 	contents := content.New(st, owners, limits.New(st, nil, nil), nil, nil, content.Resources{UploadSlots: 8, RecordBytes: 64 << 20})
 	return rig{
-		Service:  New(st, contents),
+		Service:  New(st, contents, Cluster{}),
 		accounts: owners,
 		owner:    accountstest.LogIn(t, owners, "a", accounts.APIJSONBin),
 		stranger: accountstest.LogIn(t, owners, "b", accounts.APIJSONBin),

@@ -195,26 +195,34 @@ func (v BinVersion) checkReadable(op string) error {
 // (Details revision, an int64). A refused update stores nothing, unless a concurrent
 // change through another node causes the refusal.
 func (s *Service) UpdateBin(ctx context.Context, c accounts.Caller, id string, u BinUpdate) (meta.BinUpdate, error) {
-	const op = "bins.UpdateBin"
-	b, err := s.findBinToChange(ctx, op, id)
+	b, err := s.findBinToChange(ctx, "bins.UpdateBin", id)
 	if err != nil {
 		return meta.BinUpdate{}, err
 	}
+
+	mayWrite := hasRight(c, b, meta.ScopeUpdate) || s.allowsPublicUpdate(b)
+	if m := u.IfMatch.preconditionFor(b); mayWrite && m != nil && !m.Any {
+		waiting, cancel := context.WithTimeout(ctx, turnWaitMax)
+		defer cancel()
+		defer s.awaitLocalTurn(waiting, id)()
+	}
+	return s.update(ctx, c, b, u)
+}
+
+// update is [Service.UpdateBin] for a bin that was looked up, and takes no turn.
+func (s *Service) update(ctx context.Context, c accounts.Caller, b meta.Bin, u BinUpdate) (_ meta.BinUpdate, err error) {
 	if !hasRight(c, b, meta.ScopeUpdate) {
 		if !s.allowsPublicUpdate(b) {
-			return meta.BinUpdate{}, accounts.MissingRightError(op, c)
+			return meta.BinUpdate{}, accounts.MissingRightError("bins.update", c)
 		}
 		c = accounts.Caller{} // a caller without the right is treated as anonymous
 	}
 	cmd := meta.UpdateBin{
-		ID: id, CID: storage.SumCID(u.Record), Versioning: u.Versioning, Master: c.Master, Keyless: c == accounts.Caller{},
+		ID: b.ID, CID: storage.SumCID(u.Record), Versioning: u.Versioning, Master: c.Master, Keyless: c == accounts.Caller{},
 		IfMatch: u.IfMatch.preconditionFor(b),
 	}
 	cmd.SchemaDoc, cmd.SchemaRevision = u.Schema.idAndRevision()
 
-	if cmd.IfMatch != nil && !cmd.IfMatch.Any {
-		defer s.turns.await(ctx, id)()
-	}
 	claim := quotaClaimForUpdate(c, b)
 	if claim.Replaces, err = s.checkUpdate(ctx, cmd); err != nil {
 		return meta.BinUpdate{}, err
@@ -333,8 +341,13 @@ func binNotFoundError(op string) error {
 type Service struct {
 	state   *state.State
 	content *content.Service
-	turns   turns
+	cluster Cluster
+
+	localTurns   turns // of this node's requests
+	clusterTurns turns // of all nodes' patches, while this node leads
 }
 
 // New returns a Service.
-func New(st *state.State, c *content.Service) *Service { return &Service{state: st, content: c} }
+func New(st *state.State, c *content.Service, cluster Cluster) *Service {
+	return &Service{state: st, content: c, cluster: cluster}
+}

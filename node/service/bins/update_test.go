@@ -1,7 +1,6 @@
 package bins
 
 import (
-	"context"
 	"strings"
 	"sync"
 	"testing"
@@ -77,21 +76,7 @@ func TestRacingUpdatesProposeOnce(t *testing.T) {
 		})
 	}
 	writers.Wait()
-	if entries := r.state.Applied.AppliedIndex() - before; entries != 1 || len(r.turns.taken) != 0 {
-		t.Errorf("%d log entries, and %d turns that have not ended", entries, len(r.turns.taken))
-	}
-}
-
-func TestTurnOutlastsAnUpdateThatStopsWaiting(t *testing.T) {
-	t.Parallel()
-	var all turns
-	defer all.await(t.Context(), "a")()
-	all.await(t.Context(), "b")()
-
-	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
-	all.await(ctx, "a")()
-	if _, isOwn := all.take("a"); isOwn {
-		t.Error("the turn has ended")
+	if entries := r.state.Applied.AppliedIndex() - before; entries != 1 || len(r.localTurns.queues) != 0 {
+		t.Errorf("%d log entries, and %d turns that have not ended", entries, len(r.localTurns.queues))
 	}
 }

@@ -1,0 +1,133 @@
+package jsonbin
+
+import (
+	"errors"
+
+	"ringbin/api/jsonbin/internal/mergepatch"
+	"ringbin/api/web"
+	"ringbin/node/fairshare"
+	"ringbin/node/service/bins"
+	"ringbin/storage"
+	"ringbin/storage/meta"
+)
+
+// patchedBin is the result of a patch.
+type patchedBin struct {
+	record []byte
+	update meta.BinUpdate
+}
+
+// patchBin changes the newest record of a bin with a JSON Merge Patch.
+func (c *call) patchBin() error {
+	c.setCacheHeaders()
+	b, err := c.binToPatch()
+	if err != nil {
+		return err
+	}
+	c.setETag(b)
+
+	text, release, err := c.readRecord("Patch", c.settings.RecordMaxBytes, blankPatch, true)
+	defer release()
+	if err != nil {
+		return err
+	}
+	if _, err := fairshare.Reserve(c.r.Context(), "jsonbin.patchBin", mergepatch.Memory(text)); err != nil {
+		return err
+	}
+	changes, err := mergepatch.Parse(text)
+	if err != nil {
+		return explainedError(invalidPatch, err.Error())
+	}
+
+	var made patchedBin
+	first, err := c.once(text, func() (err error) {
+		made, err = c.applyPatch(b.ID, changes, len(text))
+		return err
+	})
+	if first != nil {
+		made, err = c.readPatchedBin(b.ID, first.Version)
+	}
+	return c.respondToUpdate(made.record, made.update, err)
+}
+
+// binToPatch makes the checks that need no body, and returns the bin.
+func (c *call) binToPatch() (meta.Bin, error) {
+	id, err := c.parsePathID(invalidBinID)
+	if err != nil {
+		return meta.Bin{}, err
+	}
+	if t, _ := web.MediaType(c.header("Content-Type")); t != "application/merge-patch+json" && t != "application/json" {
+		return meta.Bin{}, badRequestError(needPatchType)
+	}
+
+	b, err := c.binToUpdate(id)
+	if err != nil {
+		return b, err
+	}
+	if b.Private {
+		if err := c.checkRight(meta.ScopeRead); err != nil {
+			return b, err
+		}
+	}
+	return b, c.rejectProtectionsOnUpdate(b)
+}
+
+// applyPatch merges and stores a patch of size bytes, and starts again if another write has come in between.
+func (c *call) applyPatch(id string, changes *mergepatch.Patch, size int) (patchedBin, error) {
+	p := c.s.Bins.BeginPatch(c.r.Context(), c.caller, id, c.parseIfMatch())
+	defer p.Close()
+	for {
+		release := fairshare.Mark(c.r.Context())
+		made, err := c.tryPatch(p, changes, size)
+		if !errors.Is(err, bins.ErrBaseChanged) {
+			return made, err
+		}
+		release()
+	}
+}
+
+func (c *call) tryPatch(p *bins.Patch, changes *mergepatch.Patch, size int) (made patchedBin, err error) {
+	const op = "jsonbin.tryPatch"
+	ctx := c.r.Context()
+	base, err := p.Base(ctx)
+	if err != nil {
+		return made, err
+	}
+	mergedMax := base.Size() + int64(size)
+	if _, err := fairshare.Reserve(ctx, op, base.Size()+mergedMax); err != nil {
+		return made, err
+	}
+	record, err := c.s.Bins.BinRecord(ctx, base)
+	if err != nil {
+		return made, err
+	}
+
+	made.record, err = changes.Apply(make([]byte, 0, mergedMax), record)
+	switch {
+	case err != nil:
+		return made, explainedError(invalidPatch, err.Error())
+	case int64(len(made.record)) > c.settings.RecordMaxBytes:
+		return made, &storage.Error{Op: op, Kind: storage.KindTooLarge, Field: "Record", Details: map[string]any{"max_bytes": c.settings.RecordMaxBytes}}
+	case string(made.record) == "{}" && !c.settings.AllowBlank:
+		return made, badRequestError(blankBin)
+	}
+
+	made.update, err = validateAndWrite(c, base.Bin.Collection, base.Bin.Account, made.record, func(used *bins.SchemaUsed) (meta.BinUpdate, error) {
+		return p.Commit(ctx, base, bins.BinUpdate{Record: made.record, Versioning: c.parseBoolHeader("X-Bin-Versioning"), Schema: used})
+	})
+	return made, err
+}
+
+// readPatchedBin returns the bin as it is now, for the retry of a patch, whose record is not kept for it.
+func (c *call) readPatchedBin(id string, version int64) (patchedBin, error) {
+	ctx := c.r.Context()
+	latest, err := c.s.Bins.LatestForPatch(ctx, c.caller, id)
+	if err != nil {
+		return patchedBin{}, err
+	}
+	if _, err := fairshare.Reserve(ctx, "jsonbin.readPatchedBin", latest.Size()); err != nil {
+		return patchedBin{}, err
+	}
+	record, err := c.s.Bins.BinRecord(ctx, latest)
+	return patchedBin{record, meta.BinUpdate{Bin: latest.Bin, Version: version}}, err
+}
