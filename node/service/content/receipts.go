@@ -10,6 +10,7 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
+	"ringbin/storage/timing"
 )
 
 // renewReceipts returns fresh receipts for the content: confirmations from the responsible nodes that they store it.
@@ -76,26 +77,27 @@ func (s *Service) collectReceiptsUntil(ctx context.Context, form storage.Form, a
 	defer cancel()
 
 	copies := s.copiesOf(form)
-	replies := make(chan *storage.Receipt, len(copies)) // nil: no receipt
+	replies := make(chan receiptReply, len(copies))
 	for _, c := range copies {
 		asking.Go(func() {
-			if r, held, err := s.confirmAt(ctx, c.Node, c.CID); err == nil && held {
-				replies <- &r
-				return
-			}
-			replies <- nil
+			r, held, err := s.confirmAt(ctx, c.Node, c.CID)
+			replies <- receiptReply{asked: c, receipt: r, held: err == nil && held}
 		})
 	}
 
-	began := time.Now()
+	began, waits := time.Now(), timing.From(ctx)
 	var enough <-chan time.Time
-	for range copies {
+	for pending := slices.Clone(copies); len(pending) > 0; {
+		waiting := time.Now()
 		select {
 		case r := <-replies:
-			if r != nil {
-				receipts = append(receipts, *r)
+			waits.RecordReplica(r.asked.Node, waiting)
+			pending = slices.DeleteFunc(pending, func(c storage.Witness) bool { return c == r.asked })
+			if r.held {
+				receipts = append(receipts, r.receipt)
 			}
 		case <-enough:
+			waits.RecordReplica(pending[0].Node, waiting)
 			return receipts
 		}
 		if enough == nil && areEnough(receipts) {
@@ -103,6 +105,13 @@ func (s *Service) collectReceiptsUntil(ctx context.Context, form storage.Form, a
 		}
 	}
 	return receipts
+}
+
+// receiptReply is an owner's reply to the question whether it has a blob.
+type receiptReply struct {
+	asked   storage.Witness
+	receipt storage.Receipt // valid only if held
+	held    bool
 }
 
 // copiesOf returns each blob of a form on each of its owners in both rings.
