@@ -132,17 +132,19 @@ lint: ## the linters, and the rules for imports, chains of errors, error codes, 
 	$(GO) run $(LINT) run ./...
 
 CHAOS_TIME ?= 60s
+RETRIED_WRITES ?= 10000
 # make check skips the tests in CHAOS_ONLY or runs them briefly. It runs those in CHAOS_ALSO just as make chaos does.
-CHAOS_ONLY  := TestChaos$$|TestChaosBilling|TestRetries|TestExpiry|TestGossip|TestBridge|TestLeaderAmong|TestClocksJump|TestRemovedNodeComes|TestUnknownNodeIsIgnored
+CHAOS_ONLY  := TestChaos$$|TestChaosBilling|TestChaosRetries|TestRetries|TestExpiry|TestGossip|TestBridge|TestLeaderAmong|TestClocksJump|TestRemovedNodeComes|TestUnknownNodeIsIgnored
 CHAOS_ALSO  := TestSimPartialFailures|TestSimNoElectionWithoutFault|TestStrongReads|TestBurnRaces|TestEachPutIsOneVersion|TestWrongClockExpiresNoLock
 CHAOS_TESTS := $(CHAOS_ONLY)$(if $(CHAOS_ALSO),|$(CHAOS_ALSO))
 
 mistakes: ## RINGBIN_MISTAKES random sequences of an operator's mistakes, in virtual time; a part of make chaos
 	RINGBIN_CHAOS_SEED=$(SEED) RINGBIN_MISTAKES=$(or $(RINGBIN_MISTAKES),200) $(GO) test -C testcluster/mistakes -vet=off -count=1 -timeout 120m $(TEST_FLAGS)
 
-chaos: mistakes ## faults under load for CHAOS_TIME, all checks, and a summary; the seed is printed and may be given
+chaos: mistakes ## faults under load for CHAOS_TIME, RETRIED_WRITES writes over a breaking link, all checks, and a summary; the seed is printed and may be given
 	@echo "seed $(SEED)"
-	RINGBIN_CHAOS_SEED=$(SEED) RINGBIN_CHAOS_TIME=$(CHAOS_TIME) $(GO) test -vet=off -count=1 -v -timeout 120m -run '$(CHAOS_TESTS)' ./testcluster
+	RINGBIN_CHAOS_SEED=$(SEED) RINGBIN_CHAOS_TIME=$(CHAOS_TIME) RINGBIN_RETRIED_WRITES=$(RETRIED_WRITES) \
+		$(GO) test -vet=off -count=1 -v -timeout 120m -run '$(CHAOS_TESTS)' ./testcluster
 
 SOAK_TIME ?= 20m
 

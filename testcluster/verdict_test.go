@@ -85,6 +85,15 @@ func TestSimVerdict(t *testing.T) {
 			w.send("", request, body)
 		}
 	}
+	updateTwice := func(method string) func(*watchedClient) {
+		return func(w *watchedClient) {
+			w.use(JSONBin)
+			w.header["X-Bin-Versioning"] = "true"
+			update := method + " /v3/b/" + w.create("POST /v3/b", text)
+			w.send(chaos.ResponseLost, update, secret)
+			w.send("", update, secret)
+		}
+	}
 
 	cases := map[string]struct {
 		run  func(w *watchedClient)
@@ -101,13 +110,8 @@ func TestSimVerdict(t *testing.T) {
 			w.send(chaos.ResponseCut, "POST /p", text)
 			w.send("", "POST /documents", "text")
 		}, `^paste \w+ exists, but[^\n]*$`},
-		"version twice": {func(w *watchedClient) {
-			w.use(JSONBin)
-			w.header["X-Bin-Versioning"] = "true"
-			update := "PUT /v3/b/" + w.create("POST /v3/b", text)
-			w.send(chaos.ResponseLost, update, secret)
-			w.send("", update, secret)
-		}, `^bin \w+ has 2 new versions after 1 acknowledged updates$`},
+		"version twice": {updateTwice("PUT"), `^bin \w+ has 2 new versions after 1 acknowledged updates$`},
+		"patch twice":   {updateTwice("PATCH"), `^bin \w+ has 2 new versions after 1 acknowledged updates$`},
 		"extension twice": {func(w *watchedClient) {
 			w.send("", upload, content)
 			twice(HashBin, "POST "+contentPath+"/extend", `{"days":30}`)(w)

@@ -37,6 +37,7 @@ var retriedWrites = []retriedWrite{
 	{keyRequest: noteKeyRequest, do: permanent((*owner).createNote)},
 	{keyRequest: noteKeyRequest, do: (*owner).createSecret},
 	{keyRequest: binKeyRequest, do: permanent((*owner).createBin)},
+	{keyRequest: binKeyRequest, do: (*owner).createPatchedBin},
 }
 
 func permanent(create func(*owner, string, bool) (item, error)) func(*owner, string) (item, error) {
@@ -46,6 +47,17 @@ func permanent(create func(*owner, string, bool) (item, error)) func(*owner, str
 func (o *owner) createSecret(text string) (item, error) {
 	_, err := o.postJSON(http.MethodPost, "/api/v1/paste_create.php", fmt.Sprintf(`{"content":%q,"language":"plaintext","burn_after_read":1}`, text))
 	return item{}, err
+}
+
+func (o *owner) createPatchedBin(text string) (item, error) {
+	made, err := o.postJSON(http.MethodPost, "/v3/b", `{"text":""}`)
+	if err != nil {
+		return item{}, err
+	}
+
+	path := "/v3/b/" + made.Metadata.ID
+	_, err = o.postJSON(http.MethodPatch, path, fmt.Sprintf(`{"text":%q}`, text))
+	return item{path: path + "/latest", header: map[string]string{"X-Master-Key": o.apiKey}, text: text}, err
 }
 
 // Retriers are clients of HashBin, Paste69, PasteWizard and JSONBin on a link that breaks. They repeat each write with
