@@ -11,6 +11,8 @@ import (
 	"ringbin/testcluster/testenv"
 )
 
+const chaosPage = "docs/use/chaos-testing.md"
+
 // TestGoPage compiles the examples of the page about Go as one file of another module.
 func TestGoPage(t *testing.T) {
 	testenv.Long(t)
@@ -23,7 +25,7 @@ func TestGoPage(t *testing.T) {
 func TestChaosGuide(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
-	source := goExamples(t, "docs/use/chaos-testing.md")
+	source := goExamples(t, chaosPage)
 	dir := writeModule(t, "chaos_test.go", source)
 
 	out := runGo(t, dir, "test", "-vet=off", "-count=1", "-v", ".")
@@ -42,6 +44,23 @@ func goExamples(t *testing.T, page string) string {
 		}
 	}
 	return strings.Join(examples, "\n\n")
+}
+
+// pythonExamples returns the Python blocks of a page, by the file name in their first line. It skips the test without Python.
+func pythonExamples(t *testing.T, page string) map[string]string {
+	t.Helper()
+	if _, err := exec.LookPath("python3"); err != nil {
+		t.Skipf("no python3 on this machine: the examples of %s need it", page)
+	}
+
+	examples := map[string]string{}
+	for _, b := range blocks(t, page) {
+		if b.language == "python" {
+			comment, _, _ := strings.Cut(b.text, "\n")
+			examples[strings.TrimPrefix(comment, "# ")] = b.text + "\n"
+		}
+	}
+	return examples
 }
 
 // writeModule returns the directory of a new module that has one file, and can import ringbin.

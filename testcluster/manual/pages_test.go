@@ -79,6 +79,9 @@ var files = map[string]string{
 // in a clean clone, so they get only the repository's own top-level files.
 func filesFor(t *testing.T, page string) map[string]string {
 	t.Helper()
+	if page == chaosPage {
+		return pythonExamples(t, page)
+	}
 	if page != "README.md" && !strings.HasPrefix(page, "docs/start/") {
 		return files
 	}
