@@ -39,13 +39,14 @@ func New(s *node.Service) node.Handlers {
 	s.Abuse.SetLinkReader(linkReader{s: s, rt: rt}.read)
 	public := newFront(s, setSecurityHeaders(s, rt, rt.writeError), rt.writeError)
 	public.isQuick, public.enter = isServedFromMemory(s), rt.tenants.admitRequest
-	byAPI := hashbin.NewRouter(s)
+	byAPI := hashbin.NewRouter()
 	admin.AddRoutes(byAPI, s)
-	return node.Handlers{Public: public, Admin: adminRoutes(s, public.withNext(byAPI, hashbin.WriteError))}
+	private := &root{dialects: []dialect{{has: matchAll, serve: byAPI.ServeHTTP, fail: hashbin.WriteError, cors: origins{s: s}.listed}}}
+	return node.Handlers{Public: public, Admin: adminRoutes(s, public.withNext(private, private.writeError))}
 }
 
 // root is the router of the public port. It passes each request to one of the HTTP APIs, or to a
-// route of the node itself, such as a health check.
+// route of the node itself, such as a health check. The admin port has one with only the admin API.
 type root struct {
 	dialects []dialect                   // the first that accepts a request serves it
 	count    func(r *http.Request) error // counts a request against the rate limit of its client's address
@@ -63,6 +64,9 @@ type dialect struct {
 	// names returns the items that a GET request names, and whether its path is a route. If it is nil, all paths of
 	// this dialect are pages that name no item.
 	names func(r *http.Request) (named abuse.Names, routed bool)
+	// cors returns which web pages of other origins may send a request. It is nil for the site's pages, and for S3, which
+	// has its own rules.
+	cors func(r *http.Request) web.CORS
 	// anonymous, if not empty, makes root.ServeHTTP rate-limit this API's requests by client address. Its value
 	// is the API name that is logged for a refused request. It is empty for APIs that apply the limit themselves.
 	anonymous string
@@ -78,7 +82,7 @@ type dialect struct {
 
 // needsAddressRateLimit reports whether root.ServeHTTP must count a request against the rate limit of its client's
 // address. No API checks the key of a CORS preflight, so a key exempts none.
-func (d dialect) needsAddressRateLimit(r *http.Request) bool {
+func (d *dialect) needsAddressRateLimit(r *http.Request) bool {
 	if r.Method == http.MethodOptions {
 		return d.anonymous != "" || d.preflights != ""
 	}
@@ -99,9 +103,7 @@ func mainRouter(s *node.Service) *web.Router {
 		accounts.APIPasteWizard: pastewizard.OpenAPI, "admin": admin.OpenAPI,
 	} {
 		rt.Handle(http.MethodGet, "/openapi/"+name+".yaml", web.NoBody, func(w http.ResponseWriter, _ *http.Request, _ httprouter.Params) error {
-			h := w.Header()
-			h.Set("Content-Type", "application/yaml")
-			h.Set("Access-Control-Allow-Origin", "*")
+			w.Header().Set("Content-Type", "application/yaml")
 			_, err := w.Write(document)
 			return err
 		})
@@ -128,23 +130,26 @@ func newPublicHandler(s *node.Service) *root {
 	object, note := namesObject(buckets, domain), namesItems(pastewizard.ItemsAt)
 	shared := sharedPaths{objects: s.Objects, pastes: pastes, object: object}
 	content := namesItems(func(u *url.URL) ([]meta.Item, bool) { return hashbin.ItemsAt(rt, u) })
+	allow := origins{s: s, pastes: pastes}
 	return &root{count: count, tenants: open, namesObject: object, dialects: []dialect{
 		{has: isMinIOHealth, serve: minioHealthHandler(s), fail: buckets.WriteError},
 		{has: func(r *http.Request) bool { return isS3Request(r, domain) }, claims: isAmazonForm, serve: buckets.ServeHTTP, fail: buckets.WriteError, names: object, indexable: true}, // early, because buckets may have any name
-		{has: pastes.IsFileUpload, serve: pastes.ServeFileUpload, fail: pastes.WriteError},                                                                                            // files may have any name, too
+		{has: pastes.IsFileUpload, serve: pastes.ServeFileUpload, fail: pastes.WriteError, cors: allow.forPaste69},                                                                    // files may have any name, too
 		{has: matchByPath(site.IsAsset), serve: site.ServeAsset, fail: pastes.WriteError, indexable: true},
 		{has: matchByPath(operator.IsPage), serve: operators.ServeHTTP, fail: operators.WriteError, anonymous: "operator"},
 		{has: matchByPath(logins.IsPage), serve: provider.ServeHTTP, fail: provider.WriteError, anonymous: "logins"},
 		{has: matchByPath(dashboard.IsPage), serve: desk.ServeHTTP, fail: desk.WriteError, anonymous: "dashboard"},
 		{has: dashboard.IsNewPasteForm, serve: desk.ServeNewPasteForm, fail: desk.WriteError},
-		{has: matchByPath(isJSONBinPath), serve: bins.ServeHTTP, fail: bins.WriteError, names: namesItems(bins.ItemsAt), anonymous: accounts.APIJSONBin, keys: true},
-		{has: matchByPath(pastewizard.IsAPIPath), serve: wizard.ServeHTTP, fail: wizard.WriteError, names: note, anonymous: accounts.APIPasteWizard, keys: true},
+		{has: matchByPath(isJSONBinPath), serve: bins.ServeHTTP, fail: bins.WriteError, cors: allow.forJSONBin, names: namesItems(bins.ItemsAt), anonymous: accounts.APIJSONBin, keys: true},
+		{has: matchByPath(pastewizard.IsAPIPath), serve: wizard.ServeHTTP, fail: wizard.WriteError, cors: allow.forPasteWizard, names: note, anonymous: accounts.APIPasteWizard, keys: true},
 		{has: matchByPath(pastewizard.IsPage), claims: wizard.HandlesPastePath, serve: wizard.ServePage, fail: wizard.WritePageError, names: note, anonymous: accounts.APIPasteWizard},
 		{has: func(r *http.Request) bool { return s3.IsFormUpload(r) && !pastes.AcceptsPost(r.URL.Path) }, claims: shared.isInBucket, serve: buckets.ServeHTTP, fail: buckets.WriteError, names: shared.names, indexable: true},
-		{has: matchByPath(isPaste69Path), serve: pastes.ServeHTTP, fail: pastes.WriteError, names: namesItems(pastes.ItemsAt), preflights: accounts.APIPaste69},
-		{has: func(*http.Request) bool { return true }, serve: rt.ServeHTTP, fail: hashbin.WriteError, names: content, preflights: accounts.APIHashBin},
+		{has: matchByPath(isPaste69Path), serve: pastes.ServeHTTP, fail: pastes.WriteError, cors: allow.forPaste69, names: namesItems(pastes.ItemsAt), preflights: accounts.APIPaste69},
+		{has: matchAll, serve: rt.ServeHTTP, fail: hashbin.WriteError, cors: allow.forMainRouter, names: content, preflights: accounts.APIHashBin},
 	}}
 }
+
+func matchAll(*http.Request) bool { return true }
 
 func matchByPath(has func(path string) bool) func(*http.Request) bool {
 	return func(r *http.Request) bool { return has(r.URL.Path) }
@@ -170,11 +175,20 @@ func (rt *root) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if rec := web.RecordOf(r); d.needsAddressRateLimit(r) {
 		if err := rt.count(r); err != nil {
 			rec.Dialect, rec.Err = cmp.Or(d.anonymous, d.preflights), err
-			d.fail(w, r, err)
+			d.refuse(w, r, err)
 			return
 		}
 	}
-	d.serve(w, r)
+	if responded := d.applyCORS(w, r); !responded {
+		d.serve(w, r)
+	}
+}
+
+// refuse sends an error for a request that has not reached its API.
+func (d *dialect) refuse(w http.ResponseWriter, r *http.Request, err error) {
+	if responded := d.applyCORS(w, r); !responded {
+		d.fail(w, r, err)
+	}
 }
 
 // writeError answers a request that failed before any API handled it, in the error format of the
@@ -183,7 +197,7 @@ func (rt *root) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (rt *root) writeError(w http.ResponseWriter, r *http.Request, err error) {
 	for _, d := range rt.dialects {
 		if d.has(r) {
-			d.fail(w, r, err)
+			d.refuse(w, r, err)
 			return
 		}
 	}

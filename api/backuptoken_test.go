@@ -36,7 +36,7 @@ func TestBackupTokenOnlyReadsBackups(t *testing.T) {
 		t.Fatal(err)
 	}
 	opened, refused := 0, 0
-	rt := hashbin.NewRouter(d.n.Service())
+	rt := hashbin.NewRouter()
 	admin.AddRoutes(rt, d.n.Service())
 	for _, route := range rt.Routes() {
 		path := strings.NewReplacer(":cid", cid, ":id", d.account, ":credential", "key_x").Replace(route.Pattern)

@@ -77,7 +77,7 @@ func (r budgetRoute) sizes() []int64 {
 
 // allRoutes returns the routes of all APIs and pages, with the limits that they declare. Those that revoke the test's credentials come last.
 func allRoutes(s *node.Service) (all []budgetRoute) {
-	private, wizard := hashbin.NewRouter(s), pastewizard.New(s)
+	private, wizard := hashbin.NewRouter(), pastewizard.New(s)
 	admin.AddRoutes(private, s)
 	public := mainRouter(s).BodyLimits()
 	for route := range private.BodyLimits() {

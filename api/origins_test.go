@@ -29,23 +29,23 @@ func TestOtherOriginsInEveryDialect(t *testing.T) {
 			t.Fatalf("%d %s", settings.status, settings.body)
 		}
 		for _, one := range []struct {
-			name, path, headers string
-			want                string // "": as the settings say
+			name, method, path, headers string
+			want                        string // "": as the settings say
 		}{
-			{"HashBin", "/api/balance", "authorization", ""},
-			{"Paste69", "/p", "authorization", ""},
-			{"S3", "/photos/a.jpg", "authorization,x-amz-date,x-amz-content-sha256", ""},
-			{"S3, signed in the URL", "/photos/a.jpg?X-Amz-Signature=0", "content-type", ""},
-			{"HashBin's content", "/AAAAAAAA", "range", "*"},
-			{"JSONBin", "/v3/b", "x-master-key", "*"},
-			{"PasteWizard", "/api/v1/paste_create.php", "authorization", "*"},
+			{"HashBin", http.MethodPut, "/api/balance", "authorization", ""},
+			{"Paste69", http.MethodPut, "/p", "authorization", ""},
+			{"S3", http.MethodPut, "/photos/a.jpg", "authorization,x-amz-date,x-amz-content-sha256", ""},
+			{"S3, signed in the URL", http.MethodPut, "/photos/a.jpg?X-Amz-Signature=0", "content-type", ""},
+			{"HashBin's content", http.MethodGet, "/AAAAAAAA", "range", "*"},
+			{"JSONBin", http.MethodPut, "/v3/b", "x-master-key", "*"},
+			{"PasteWizard", http.MethodPut, "/api/v1/paste_create.php", "authorization", "*"},
 		} {
 			want := one.want
 			if want == "" {
 				want = tt.want
 			}
 			preflight := request(t, http.MethodOptions, public+one.path, "",
-				"Origin", page, "Access-Control-Request-Method", http.MethodPut, "Access-Control-Request-Headers", one.headers)
+				"Origin", page, "Access-Control-Request-Method", one.method, "Access-Control-Request-Headers", one.headers)
 			h := preflight.header
 			if got := h.Get("Access-Control-Allow-Origin"); preflight.status >= 300 || got != want || (h.Get("Access-Control-Allow-Headers") != "") != (want != "") {
 				t.Errorf("cors_origins %s: a preflight of %s gets %d %v", tt.origins, one.name, preflight.status, h)

@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// Every API counts CORS preflights against the limit of the client's address, even if they have a valid key.
+// Every API counts CORS preflights against the limit of the client's address, even if they have a valid key. Above the
+// limit, a page of an allowed origin still gets permission, so that it can read the 429 of its actual request.
 func TestPreflightsAreRateLimited(t *testing.T) {
 	t.Parallel()
 	b := newBudgetDesk(t)
@@ -31,6 +32,16 @@ func TestPreflightsAreRateLimited(t *testing.T) {
 				r.Header.Set("X-Master-Key", key)
 				w := httptest.NewRecorder()
 				b.handlers.Public.ServeHTTP(w, r)
+				isAllowed := w.Code == http.StatusNoContent && w.Header().Get("Access-Control-Allow-Origin") != ""
+				if isAllowed && n >= limit { // only the preflights can have used up the limit
+					r = httptest.NewRequestWithContext(t.Context(), http.MethodGet, b.base+"/AAAAAAAA", nil)
+					r.RemoteAddr = fmt.Sprintf("10.1.%d.%d:1", i, j)
+					w = httptest.NewRecorder()
+					b.handlers.Public.ServeHTTP(w, r)
+					if w.Code != http.StatusTooManyRequests && n == limit {
+						t.Errorf("%s: status %d after %d preflights", path, w.Code, n+1)
+					}
+				}
 				if status = w.Code; n < limit && status == http.StatusTooManyRequests {
 					t.Errorf("%s: preflight %d is above the limit", path, n+1)
 				}

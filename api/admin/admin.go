@@ -130,7 +130,6 @@ func (d *dialect) requireToken(authenticate func(ctx context.Context, token stri
 		if !d.adminPort && !d.s.Settings().AdminAPI {
 			return &storage.Error{Op: "admin.requireToken", Kind: storage.KindNotFound, Code: errcode.EndpointNotFound}
 		}
-		rest.AllowListedOrigin(d.s, w, r)
 		token := requestToken(r)
 		c, err := authenticate(r.Context(), token)
 		if err != nil {

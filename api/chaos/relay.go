@@ -13,6 +13,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"ringbin/api/web"
 )
 
 // Fault is a way in which a request fails between the client and the node.
@@ -173,8 +175,7 @@ func refuse(w http.ResponseWriter, r *http.Request) {
 	h.Set("Content-Type", "application/json")
 	h.Set("Retry-After", "1")
 	h.Set("X-Outcome", "none")
-	h.Set("Access-Control-Allow-Origin", "*")
-	h.Set("Access-Control-Expose-Headers", "Retry-After, X-Outcome")
+	web.AnyOrigin().SetHeaders(h, r)
 	w.WriteHeader(http.StatusServiceUnavailable)
 	_, _ = io.WriteString(w, refusal)
 }

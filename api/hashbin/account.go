@@ -145,7 +145,6 @@ func (d *dialect) getBalanceHistory(w http.ResponseWriter, r *http.Request, _ ht
 type priceQuery struct{ size, months, days *int64 }
 
 func (d *dialect) servePriceFromBody(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
-	rest.AllowListedOrigin(d.s, w, r)
 	in, err := web.ReadJSONObject(r)
 	if err != nil {
 		return err
@@ -158,7 +157,6 @@ func (d *dialect) servePriceFromBody(w http.ResponseWriter, r *http.Request, _ h
 }
 
 func (d *dialect) servePriceFromQuery(w http.ResponseWriter, r *http.Request, _ httprouter.Params) error {
-	rest.AllowListedOrigin(d.s, w, r)
 	query := r.URL.Query()
 	var faults []web.Fault
 	integer := func(name string) *int64 {

@@ -36,7 +36,6 @@ func (d *dialect) requireUploader(h rest.CallerHandler) web.Handler {
 // requireCaller requires a key that `authenticate` accepts, and counts the request against the rate limit of the key.
 func (d *dialect) requireCaller(h rest.CallerHandler, authenticate func(context.Context, string) (accounts.Caller, error)) web.Handler {
 	return func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
-		rest.AllowListedOrigin(d.s, w, r)
 		c, err := authenticate(r.Context(), requestAPIKey(r))
 		if err != nil {
 			return rest.CountFailedAuth(d.s, w, r, err)

@@ -57,7 +57,7 @@ func TestDocument(t *testing.T) {
 func TestRoutesAndDocumentAgree(t *testing.T) {
 	t.Parallel()
 	s := &node.Service{}
-	public, operator := hashbin.New(s), hashbin.NewRouter(s)
+	public, operator := hashbin.New(s), hashbin.NewRouter()
 	admin.AddPublicRoutes(public, s)
 	admin.AddRoutes(operator, s)
 	routes := public.Routes()

@@ -6,8 +6,6 @@ package hashbin
 import (
 	_ "embed"
 	"net/http"
-	"net/url"
-	"strings"
 
 	"github.com/julienschmidt/httprouter"
 
@@ -31,16 +29,16 @@ type dialect struct {
 // that belong to no other API. It also answers requests for unknown paths.
 func New(s *node.Service) *web.Router {
 	d := &dialect{s: s}
-	rt := web.NewRouter(accounts.APIHashBin, d.writeErrorOrPage, d.servePreflight)
+	rt := web.NewRouter(accounts.APIHashBin, d.writeErrorOrPage, web.RespondToOptions)
 	d.addAccountRoutes(rt)
 	d.addUndoRoutes(rt)
 	d.addContentRoutes(rt)
 	return rt
 }
 
-// NewRouter returns a router without routes that renders errors and CORS preflight responses as HashBin does.
-func NewRouter(s *node.Service) *web.Router {
-	return web.NewRouter(accounts.APIHashBin, WriteError, (&dialect{s: s}).servePreflight)
+// NewRouter returns a router without routes that renders errors as HashBin does.
+func NewRouter() *web.Router {
+	return web.NewRouter(accounts.APIHashBin, WriteError, web.RespondToOptions)
 }
 
 func (d *dialect) addAccountRoutes(rt *web.Router) {
@@ -83,64 +81,24 @@ func (d *dialect) addContentRoutes(rt *web.Router) {
 	rt.Handle(http.MethodPut, "/api/content/:cid/renewal", web.SmallBody, d.requireKey(d.chooseRenewal))
 	rt.Handle(http.MethodDelete, "/api/content/:cid/renewal", web.NoBody, d.requireKey(d.revokeRenewal))
 	rt.Handle(http.MethodDelete, "/api/content/:cid", web.NoBody, d.requireKey(d.deleteContent))
-	rt.Handle(http.MethodGet, contentPattern, web.NoBody, allowAnyOrigin(d.allowAnonymous(d.getContent)))
-	rt.Handle(http.MethodGet, "/api/content/:cid/metadata", web.NoBody, allowAnyOrigin(d.allowAnonymous(d.getMetadata)))
-	rt.Handle(http.MethodGet, "/api/content/:cid/exists", web.NoBody, allowAnyOrigin(d.allowAnonymous(d.checkExists)))
-	rt.Handle(http.MethodGet, contentAtRootPattern, web.NoBody, allowAnyOrigin(d.allowAnonymous(d.getContentAtRoot)))
+	rt.Handle(http.MethodGet, contentPattern, web.NoBody, withContentPolicy(d.allowAnonymous(d.getContent)))
+	rt.Handle(http.MethodGet, "/api/content/:cid/metadata", web.NoBody, withContentPolicy(d.allowAnonymous(d.getMetadata)))
+	rt.Handle(http.MethodGet, "/api/content/:cid/exists", web.NoBody, withContentPolicy(d.allowAnonymous(d.checkExists)))
+	rt.Handle(http.MethodGet, contentAtRootPattern, web.NoBody, withContentPolicy(d.allowAnonymous(d.getContentAtRoot)))
 }
 
 func (d *dialect) uploadLimit() web.BodyLimit {
 	return web.BodyLimit{Content: func() int64 { return d.s.Settings().MaxUploadBytes }, Framing: web.FormFraming}
 }
 
-// allowAnyOrigin lets pages of any origin read the responses of h, errors included.
-func allowAnyOrigin(h web.Handler) web.Handler {
+// withContentPolicy keeps browsers from running scripts in the responses of h, errors included.
+func withContentPolicy(h web.Handler) web.Handler {
 	return func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
-		setAnyOrigin(w.Header())
+		web.SetContentPolicy(w.Header(), web.OnSite)
 		return h(w, r, p)
 	}
 }
 
-// Header values that all responses share, to avoid allocating them per response. They must not be modified.
-var (
-	anyOrigin = []string{"*"}
-	exposed   = []string{"Content-Length, Content-Range, ETag, X-Request-Id"}
-	byWorker  = []string{"Service-Worker"} // value of Vary: no cache may serve content as a service worker script
-)
-
-// setAnyOrigin lets pages of any origin read a response. The Content-Security-Policy keeps browsers
-// from running scripts in content that they display.
-func setAnyOrigin(h http.Header) {
-	h["Access-Control-Allow-Origin"] = anyOrigin
-	h["Access-Control-Expose-Headers"] = exposed
-	web.SetContentPolicy(h, web.OnSite)
-}
-
-// servePreflight answers CORS preflight requests (OPTIONS). Any origin may read content. Only origins in
-// the setting cors_origins may use the other endpoints.
-func (d *dialect) servePreflight(w http.ResponseWriter, r *http.Request, allow []string) {
-	h := w.Header()
-	switch {
-	case isPublicURL(r.URL):
-		setAnyOrigin(h)
-		h.Set("Access-Control-Allow-Methods", "GET, HEAD, OPTIONS")
-		h.Set("Access-Control-Allow-Headers", "Range, If-Range, If-None-Match, If-Match")
-		h.Set("Access-Control-Max-Age", "86400")
-	case rest.AllowListedOrigin(d.s, w, r):
-		h.Set("Access-Control-Allow-Methods", strings.Join(allow, ", "))
-		h.Set("Access-Control-Allow-Headers",
-			"Authorization, Content-Type, Idempotency-Key, X-API-Key, X-Admin-Token, X-Content-Hash, X-Request-Id, X-Retention-Days")
-		h.Set("Access-Control-Max-Age", "86400")
-	}
-	w.WriteHeader(http.StatusNoContent)
-}
-
-// isPublicURL reports whether a URL is public. Anybody may read content and its metadata, and check whether it exists.
-func isPublicURL(u *url.URL) bool {
-	tail, ok := strings.CutPrefix(u.Path, "/api/content/")
-	if !ok {
-		return !strings.HasPrefix(u.Path, "/api/")
-	}
-	_, sub, _ := strings.Cut(tail, "/")
-	return sub == "" || sub == "metadata" || sub == "exists"
-}
+// byWorker is a value of Vary: no cache may serve content as a service worker script. All responses share it, to avoid
+// allocating it per response, so it must not be modified.
+var byWorker = []string{"Service-Worker"}

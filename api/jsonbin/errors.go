@@ -39,7 +39,6 @@ func (d *Dialect) respondWithError(w http.ResponseWriter, r *http.Request, err e
 
 // WriteError writes an error in JSONBin's format.
 func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) {
-	allowAnyOrigin(w.Header())
 	status, message := d.errorResponse(err)
 	body := errorBody{Message: message}
 	h := w.Header()

@@ -43,14 +43,13 @@ func New(s *node.Service) *Dialect {
 // JSONBin ignores their case. Ids are always stored in lower case.
 func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h := w.Header()
-	allowAnyOrigin(h)
 	web.SetContentPolicy(h, web.OnSite) // this API sends only JSON and ZIP files
 	h.Set("Cache-Control", "no-store")
 	retries.Announce(d.s, w, r)
 	if r.Method == http.MethodOptions {
 		web.RecordOf(r).Dialect = accounts.APIJSONBin
 		h.Del("Cache-Control")
-		servePreflight(w, r)
+		w.WriteHeader(http.StatusNoContent)
 		return
 	}
 	lower, u := *r, *r.URL

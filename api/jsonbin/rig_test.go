@@ -85,11 +85,8 @@ func rules(q dialogue.Request, a dialogue.Response) error {
 	if !strings.HasPrefix(q.Target, "/v3") {
 		return nil
 	}
-	h, exposed := a.Header, "ETag, Retry-After, Content-Disposition"
-	if a.Status == http.StatusServiceUnavailable {
-		exposed += ", X-Outcome"
-	}
-	if h.Get("Access-Control-Allow-Origin") != "*" || h.Get("Access-Control-Allow-Credentials") != "" || h.Get("Access-Control-Expose-Headers") != exposed {
+	h := a.Header
+	if h.Get("Access-Control-Allow-Origin") != "*" || h.Get("Access-Control-Allow-Credentials") != "" || !strings.Contains(h.Get("Access-Control-Expose-Headers"), "ETag") {
 		return fmt.Errorf("other origins are let in by %v", h)
 	}
 	switch a.Status {

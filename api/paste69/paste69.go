@@ -47,7 +47,7 @@ func New(s *node.Service, others []web.Route) *Dialect {
 	}
 	d := &Dialect{s: s, pages: rendered, htmlForm: map[string]bool{}}
 	d.fetcher = fetch.New(fetch.Options{Rules: d.fetchRules})
-	d.router = web.NewRouter(accounts.APIPaste69, d.WriteError, d.servePreflight)
+	d.router = web.NewRouter(accounts.APIPaste69, d.WriteError, web.RespondToOptions)
 	d.router.TrailingSlash, d.router.LiteralsOnly = true, true
 	for _, rt := range routes(s) {
 		d.addRoute(rt)
@@ -83,9 +83,7 @@ func (d *Dialect) fetchRules() fetch.Rules {
 // ServeHTTP answers a request. While the operator has Paste69 switched off, every
 // answer is 404.
 func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	settings := d.s.Settings().Paste69
-	setCORSHeaders(w.Header(), r, settings.CORSOrigins)
-	if !settings.Enabled {
+	if !d.s.Settings().Paste69.Enabled {
 		rec := web.RecordOf(r)
 		rec.Dialect, rec.Render = accounts.APIPaste69, d.WriteError
 		rec.Err = &storage.Error{Op: "paste69.ServeHTTP", Kind: storage.KindNotFound, Code: errcode.EndpointNotFound}

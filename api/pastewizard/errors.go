@@ -79,11 +79,11 @@ func invalidFieldError(field string) error {
 
 // WriteError writes an error in the API's format.
 func (d *Dialect) WriteError(w http.ResponseWriter, _ *http.Request, err error) {
-	d.setHeaders(w.Header())
+	w.Header().Set("Cache-Control", "no-store")
 	writeErrorBody(w, err)
 }
 
-// writeErrorBody is WriteError without the API's CORS headers.
+// writeErrorBody is WriteError without Cache-Control.
 func writeErrorBody(w http.ResponseWriter, err error) {
 	h := w.Header()
 	status, message := errorResponse(err)

@@ -97,11 +97,11 @@ func findEndpoint(path string) (e endpoint, known bool) {
 func (d *Dialect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rec := web.RecordOf(r)
 	rec.Dialect, rec.Render = accounts.APIPasteWizard, d.WriteError
-	d.setHeaders(w.Header())
+	w.Header().Set("Cache-Control", "no-store")
 	web.SetContentPolicy(w.Header(), web.OnSite) // this API sends only JSON and plain text
 	retries.Announce(d.s, w, r)
 	if r.Method == http.MethodOptions {
-		d.servePreflight(w, r)
+		w.WriteHeader(http.StatusNoContent)
 		return
 	}
 	c := &call{d: d, w: w, r: r, settings: d.s.Settings().PasteWizard, query: parseForm(r.URL.RawQuery)}

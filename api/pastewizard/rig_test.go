@@ -121,7 +121,7 @@ func rules(q dialogue.Request, a dialogue.Response) error {
 		return nil
 	}
 	h := a.Header
-	open := h.Get("Access-Control-Allow-Origin") == "*" && h.Get("Access-Control-Expose-Headers") == "Retry-After"
+	open := h.Get("Access-Control-Allow-Origin") == "*" && strings.Contains(h.Get("Access-Control-Expose-Headers"), "Retry-After")
 	shut := h.Get("Access-Control-Allow-Origin") == "" && h.Get("Access-Control-Expose-Headers") == ""
 	switch {
 	case !open && !shut || h.Get("Access-Control-Allow-Credentials") != "":

@@ -6,7 +6,6 @@ import (
 	"math"
 	"net/http"
 	"strconv"
-	"strings"
 
 	"ringbin/storage"
 	"ringbin/storage/errcode"
@@ -71,16 +70,10 @@ func OutcomeOfError(err error) string {
 }
 
 // setOutcomeHeader sets the header X-Outcome on 503 and 507 answers, so that clients can see before a retry whether
-// the request may have had an effect. It adds the header to Access-Control-Expose-Headers, if that is set.
+// the request may have had an effect.
 func setOutcomeHeader(h http.Header, status int, err error) {
-	const name = "X-Outcome"
-	if status != http.StatusServiceUnavailable && status != http.StatusInsufficientStorage {
-		return
-	}
-	h.Set(name, OutcomeOfError(err))
-	const expose = "Access-Control-Expose-Headers"
-	if list := h.Get(expose); list != "" && !strings.Contains(list, name) {
-		h.Set(expose, list+", "+name)
+	if status == http.StatusServiceUnavailable || status == http.StatusInsufficientStorage {
+		h.Set("X-Outcome", OutcomeOfError(err))
 	}
 }
 

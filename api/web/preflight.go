@@ -9,7 +9,7 @@ import (
 	"ringbin/node/origin"
 )
 
-// requestHeadersMax is the maximum length in bytes of the list of header names that AllowRequestedHeaders accepts.
+// requestHeadersMax is the maximum length in bytes of the list of header names in a preflight. A longer one is ignored.
 const requestHeadersMax = 4 << 10
 
 // AllowOrigin sets the CORS headers that let a web page read the response, if the page's origin is
@@ -17,13 +17,13 @@ const requestHeadersMax = 4 << 10
 // allows credentials that browsers add themselves, such as cookies.
 func AllowOrigin(h http.Header, r *http.Request, origins []string) bool {
 	if slices.Contains(origins, "*") {
-		h.Set("Access-Control-Allow-Origin", "*")
+		h["Access-Control-Allow-Origin"] = anyOrigin
 		return true
 	}
 	if len(origins) == 0 {
 		return false
 	}
-	h.Add("Vary", "Origin")
+	addVary(h, "Origin")
 	sent := r.Header.Get("Origin")
 	if sent == "" || !slices.ContainsFunc(origins, func(entry string) bool { return origin.Matches(entry, sent) }) {
 		return false

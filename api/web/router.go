@@ -121,7 +121,7 @@ func routePriority(pattern string) int {
 func (rt *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	rec := RecordOf(r)
 	rec.Dialect, rec.Render = rt.dialect, rt.render
-	path, escaped := routingPath(r.URL)
+	path, escaped := RoutingPath(r.URL)
 	path = rt.trimTrailingSlash(path)
 	trees := rt.treesFor(path)
 	h, p := findRouteHandler(trees, r.Method, path)
@@ -157,7 +157,7 @@ func (rt *Router) HasRoute(method, path string) bool {
 
 // HasPath reports whether any route matches the URL's path, with any method.
 func (rt *Router) HasPath(u *url.URL) bool {
-	path, _ := routingPath(u)
+	path, _ := RoutingPath(u)
 	path = rt.trimTrailingSlash(path)
 	return len(rt.allowedMethods(rt.treesFor(path), path)) > 0
 }
@@ -165,7 +165,7 @@ func (rt *Router) HasPath(u *url.URL) bool {
 // Params returns the path parameters of the route that serves a GET of the URL, or else of a route with another
 // method. `found` is false if no route matches the path.
 func (rt *Router) Params(u *url.URL) (p httprouter.Params, found bool) {
-	path, escaped := routingPath(u)
+	path, escaped := RoutingPath(u)
 	path = rt.trimTrailingSlash(path)
 	trees := rt.treesFor(path)
 	for _, method := range append([]string{http.MethodGet}, rt.methods...) {
@@ -241,9 +241,9 @@ func (rt *Router) writeError(w http.ResponseWriter, r *http.Request, err error) 
 	rt.render(w, r, err)
 }
 
-// routingPath returns the path to match against routes. It is percent-decoded, except that %2F stays encoded so
+// RoutingPath returns the path to match against routes. It is percent-decoded, except that %2F stays encoded so
 // that it does not split a segment. If `escaped` is true, the caller must still unescape the matched parameters.
-func routingPath(u *url.URL) (path string, escaped bool) {
+func RoutingPath(u *url.URL) (path string, escaped bool) {
 	if u.RawPath == "" {
 		return u.Path, false
 	}

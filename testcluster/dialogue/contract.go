@@ -246,6 +246,7 @@ func checkUndocumentedRoute(d *Dialect, q Request, a Response) error {
 	case a.Status == http.StatusNotFound && (q.Method == http.MethodHead || d.IsUnknown(a)):
 	case a.Status == http.StatusMethodNotAllowed && a.Header.Get("Allow") != "":
 	case a.Status == http.StatusNoContent && q.Method == http.MethodOptions && a.Header.Get("Allow") != "":
+	case a.Status == http.StatusNoContent && q.Method == http.MethodOptions && q.HeaderValue("Access-Control-Request-Method") != "":
 	default:
 		return fmt.Errorf("the document does not know this path and method, and the answer is %d", a.Status)
 	}

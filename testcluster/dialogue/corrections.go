@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"golang.org/x/tools/txtar"
@@ -31,13 +32,23 @@ var Corrections = []Correction{
 	{"paste69/content_ids.txtar", "GET /p/list\nAuthorization: Bearer $HASHKEY\n", "GET /p/list?api_key=$HASHKEY\n", accountKey},
 	{"paste69/content_ids.txtar", "this looks like a full-access (HashBin) key, but", `send a full-access (HashBin) key as "Authorization: Bearer KEY", never in a URL. Elsewhere,`, accountKey},
 	{"paste69/keys_log.txtar", ": this looks like a full-access (HashBin) key, but a Paste69 key is required. Get it with: ringbin key create --api paste69 --name NAME", "", accountKey},
+	{"jsonbin/routes.txtar", "<text>\nAccess-Control-Allow-Headers: <absent>", "<text>\nAccess-Control-Allow-Headers: <text>", sharedCORS},
+	{"jsonbin/routes.txtar", "x-a, \"b\"\n\n=> 204\nAccess-Control-Allow-Headers: <absent>", "x-a, \"b\"\n\n=> 204\nAccess-Control-Allow-Headers: <text>", sharedCORS},
+	{"jsonbin/routes.txtar", "4097:x}\n\n=> 204\nAccess-Control-Allow-Headers: <absent>", "4097:x}\n\n=> 204\nAccess-Control-Allow-Headers: <text>", sharedCORS},
 }
+
+// sharedCORS explains why a preflight that names no valid headers is allowed some.
+const sharedCORS = "each API allowed other headers"
 
 // accountKey explains why Paste69 accepts a full-access key as a bearer token.
 const accountKey = "the account's own key was refused in the header in which the API takes its keys"
 
 // openTarget explains why a new event target needs the member accounts.
 const openTarget = "a target that named no accounts accepted the events of every account"
+
+// separateCORSLists matches the expected CORS lists of the last release, in which each API had its own. They were wrong,
+// because a page could not send or read headers such as X-Request-Id. The tests of package api check the shared lists.
+var separateCORSLists = regexp.MustCompile(`(?m)^(Access-Control-(?:Allow-Methods|Allow-Headers|Expose-Headers|Max-Age)): [^<\n].*$`)
 
 // parseReleased reads a txtar test file of the last release, and applies the patches that [Corrections] has for it.
 func parseReleased(file string) (*txtar.Archive, error) {
@@ -47,7 +58,7 @@ func parseReleased(file string) (*txtar.Archive, error) {
 	}
 	path := filepath.ToSlash(file)
 	name := strings.Replace(path[strings.LastIndex(path, "/api/")+len("/api/"):], "/testdata/", "/", 1)
-	return applyCorrections(name, b, Corrections)
+	return applyCorrections(name, separateCORSLists.ReplaceAll(b, []byte("$1: <text>")), Corrections)
 }
 
 func applyCorrections(name string, b []byte, all []Correction) (*txtar.Archive, error) {

@@ -53,14 +53,3 @@ func RateLimitAddr(s *node.Service, w http.ResponseWriter, r *http.Request) erro
 	web.SetRateLimitHeaders(w.Header(), rate)
 	return err
 }
-
-// AllowListedOrigin lets a page read the response if the setting cors_origins has the page's origin.
-// It reports whether the origin is allowed.
-func AllowListedOrigin(s *node.Service, w http.ResponseWriter, r *http.Request) bool {
-	h := w.Header()
-	if !web.AllowOrigin(h, r, s.Settings().CORSOrigins) {
-		return false
-	}
-	h.Set("Access-Control-Expose-Headers", "Content-Length, Idempotency-Replayed, RateLimit-Limit, RateLimit-Remaining, RateLimit-Reset, Retry-After, X-Outcome, X-Request-Id")
-	return true
-}

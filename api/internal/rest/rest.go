@@ -1,5 +1,5 @@
 // Package rest holds the conventions that the HashBin API and the admin API share: JSON responses,
-// pagination, idempotency keys, credentials, CORS, and the handlers for an account's keys.
+// pagination, idempotency keys, credentials, and the handlers for an account's keys.
 package rest
 
 import (
