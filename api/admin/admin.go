@@ -133,7 +133,7 @@ func (d *dialect) requireToken(authenticate func(ctx context.Context, token stri
 		token := requestToken(r)
 		c, err := authenticate(r.Context(), token)
 		if err != nil {
-			return rest.CountFailedAuth(d.s, w, r, rest.ExplainAdminToken(err, token))
+			return rest.CountFailedAuth(d.s, r, rest.ExplainAdminToken(err, token))
 		}
 		return h(w, r, p, c)
 	}

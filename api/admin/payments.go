@@ -33,7 +33,7 @@ func (d *dialect) requirePaymentToken(h rest.CallerHandler) web.Handler {
 
 		c, err := d.s.Accounts.PaymentTokens().Authenticate(r.Context(), token)
 		if err != nil {
-			return rest.CountFailedAuth(d.s, w, r, err)
+			return rest.CountFailedAuth(d.s, r, err)
 		}
 		return h(w, r, p, c)
 	}

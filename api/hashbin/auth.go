@@ -38,11 +38,9 @@ func (d *dialect) requireCaller(h rest.CallerHandler, authenticate func(context.
 	return func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
 		c, err := authenticate(r.Context(), requestAPIKey(r))
 		if err != nil {
-			return rest.CountFailedAuth(d.s, w, r, err)
+			return rest.CountFailedAuth(d.s, r, err)
 		}
-		rate, err := d.s.Limits.AdmitCaller(c)
-		web.SetRateLimitHeaders(w.Header(), rate)
-		if err != nil {
+		if err := d.s.Limits.AdmitCaller(r.Context(), c); err != nil {
 			return err
 		}
 		c.Facts = web.Facts(r, d.s)
@@ -66,7 +64,7 @@ func (d *dialect) requireKeyOrLogin(h rest.CallerHandler) web.Handler {
 		if c.Account == "" {
 			return byKey(w, r, p)
 		}
-		if _, err := d.s.Limits.AdmitCaller(c); err != nil {
+		if err := d.s.Limits.AdmitCaller(r.Context(), c); err != nil {
 			return err
 		}
 		return h(w, r, p, c)
@@ -79,15 +77,13 @@ func (d *dialect) allowAnonymous(h web.Handler) web.Handler {
 	return func(w http.ResponseWriter, r *http.Request, p httprouter.Params) error {
 		if secret := requestAPIKey(r); secret != "" {
 			if c, err := d.s.Accounts.AuthenticateUploader(r.Context(), secret); err == nil {
-				rate, err := d.s.Limits.AdmitCaller(c)
-				web.SetRateLimitHeaders(w.Header(), rate)
-				if err != nil {
+				if err := d.s.Limits.AdmitCaller(r.Context(), c); err != nil {
 					return err
 				}
 				return h(w, r, p)
 			}
 		}
-		if err := rest.RateLimitAddr(d.s, w, r); err != nil {
+		if err := rest.RateLimitAddr(d.s, r); err != nil {
 			return err
 		}
 		return h(w, r, p)

@@ -1720,6 +1720,9 @@ components:
       description: Too many requests
       headers:
         Retry-After: {$ref: '#/components/headers/Retry-After'}
+        RateLimit-Limit: {description: "The size of the limit. Other responses also have these three headers if a limit applies", schema: {type: integer, format: int64}}
+        RateLimit-Remaining: {description: "Requests left", schema: {type: integer, format: int64}}
+        RateLimit-Reset: {description: "Seconds until the whole limit is available again", schema: {type: integer, format: int64}}
       content:
         application/json:
           schema: {$ref: '#/components/schemas/ErrorRateLimited'}

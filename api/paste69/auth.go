@@ -105,7 +105,7 @@ func (c *call) requireKey() error {
 // checkRateLimit counts the request against a rate limit: the limit of the API key if the key is valid, or
 // else the limit of the client's address.
 func (c *call) checkRateLimit(rate limits.RateClass) error {
-	return c.service().Limits.Admit(rate, c.caller, web.ClientAddr(c.r, c.service().Config().TrustedProxies))
+	return c.service().Limits.Admit(c.r.Context(), rate, c.caller, web.ClientAddr(c.r, c.service().Config().TrustedProxies))
 }
 
 // countWrongSecret limits the guessing of secrets. If err shows that a secret was wrong, it counts the
@@ -115,7 +115,7 @@ func (c *call) countWrongSecret(err error) error {
 	if kind := storage.KindOf(err); kind != storage.KindUnauthenticated && kind != storage.KindNotFound {
 		return err
 	}
-	limited := c.service().Limits.Admit(limits.RateWrongSecrets, accounts.Caller{}, web.ClientAddr(c.r, c.service().Config().TrustedProxies))
+	limited := c.service().Limits.Admit(c.r.Context(), limits.RateWrongSecrets, accounts.Caller{}, web.ClientAddr(c.r, c.service().Config().TrustedProxies))
 	if limited != nil {
 		return limited
 	}

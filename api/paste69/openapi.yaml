@@ -685,6 +685,9 @@ components:
       description: "Too many requests"
       headers:
         Retry-After: {required: true, schema: {type: integer, minimum: 1}}
+        RateLimit-Limit: {description: "The size of the limit. Other responses also have these three headers if a limit applies", schema: {type: integer, format: int64}}
+        RateLimit-Remaining: {description: "Requests left", schema: {type: integer, format: int64}}
+        RateLimit-Reset: {description: "Seconds until the whole limit is available again", schema: {type: integer, format: int64}}
       content:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
     Internal:

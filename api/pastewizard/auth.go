@@ -39,7 +39,7 @@ func (c *call) authenticateOwner(key string) (err error) {
 		return accounts.ExplainWrongKind(err, invalidToken, accounts.KindHashBinKey, key)
 	}
 	web.RecordOf(c.r).Counted = true
-	return c.service().Limits.Admit(limits.RateWrites, c.caller, web.ClientAddr(c.r, c.service().Config().TrustedProxies))
+	return c.service().Limits.Admit(c.r.Context(), limits.RateWrites, c.caller, web.ClientAddr(c.r, c.service().Config().TrustedProxies))
 }
 
 // token returns the first token that is not empty: from the Authorization header, the query, or the

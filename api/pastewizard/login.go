@@ -86,7 +86,7 @@ func (v *visit) login() error {
 	page := v.newLoginPage(to)
 	switch {
 	case storage.KindOf(err) == storage.KindUnauthenticated:
-		if err := v.service().Limits.Admit(limits.RateWrongSecrets, accounts.Caller{}, v.clientAddr()); err != nil {
+		if err := v.service().Limits.Admit(v.R.Context(), limits.RateWrongSecrets, accounts.Caller{}, v.clientAddr()); err != nil {
 			return err
 		}
 		if page.Wrong = explainRefusedKey(key); storage.CodeOf(err) == errcode.AccountDisabled {

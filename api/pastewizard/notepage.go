@@ -252,7 +252,7 @@ func (v *visit) redirectShortCode() error {
 	}
 	n, err := v.service().Notes.NoteByCode(v.R.Context(), notes.NoteReader{Caller: v.Caller}, v.Params.ByName("code"))
 	if storage.KindOf(err) == storage.KindNotFound {
-		if limited := v.service().Limits.Admit(limits.RateWrongSecrets, accounts.Caller{}, v.clientAddr()); limited != nil {
+		if limited := v.service().Limits.Admit(v.R.Context(), limits.RateWrongSecrets, accounts.Caller{}, v.clientAddr()); limited != nil {
 			return limited
 		}
 	}

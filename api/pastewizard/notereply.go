@@ -77,7 +77,7 @@ func (v *visit) sendReply(hash string, in *input) error {
 func (v *visit) authenticateReader(reader *notes.NoteReader, key string) (err error) {
 	reader.Caller, err = v.service().Accounts.AuthenticateOwner(v.R.Context(), key)
 	if storage.KindOf(err) == storage.KindUnauthenticated {
-		if limited := v.service().Limits.Admit(limits.RateWrongSecrets, accounts.Caller{}, v.clientAddr()); limited != nil {
+		if limited := v.service().Limits.Admit(v.R.Context(), limits.RateWrongSecrets, accounts.Caller{}, v.clientAddr()); limited != nil {
 			return limited
 		}
 	}

@@ -378,6 +378,9 @@ components:
       description: "The token exceeded its rate limit, or tried too many passwords"
       headers:
         Retry-After: {required: true, schema: {type: integer, minimum: 1}}
+        RateLimit-Limit: {description: "The size of the limit. Other responses also have these three headers if a limit applies", schema: {type: integer, format: int64}}
+        RateLimit-Remaining: {description: "Requests left", schema: {type: integer, format: int64}}
+        RateLimit-Reset: {description: "Seconds until the whole limit is available again", schema: {type: integer, format: int64}}
       content:
         application/json: {schema: {$ref: '#/components/schemas/ErrorLimited'}}
     Unavailable:

@@ -43,7 +43,7 @@ func TestRateLimit(t *testing.T) {
 	t.Parallel()
 	r := newRigWith(t, func(*node.Config) {}).withBucket(t)
 	r.set(t, meta.SettingsPatch{RateKeyPerMinute: new(int64(1))})
-	_, err := r.Limits.AdmitCaller(r.owner) // uses up the limit
+	err := r.Limits.AdmitCaller(t.Context(), r.owner) // uses up the limit
 	check(t, err)
 	response := upload{payload: unsignedPayload}.send(t, r.url+"/photos/a", []byte("hello"))
 	wait, _ := strconv.Atoi(response.header.Get("Retry-After"))

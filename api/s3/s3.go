@@ -270,8 +270,7 @@ func (c *call) checkRateLimits() error {
 	if isBucketName(c.bucket) {
 		web.RecordOf(c.r).Path = "/" + c.bucket // never log the object's key, which may be confidential
 	}
-	rate, err := c.s.Limits.AdmitCaller(c.caller)
-	web.SetRateLimitHeaders(c.w.Header(), rate)
+	err := c.s.Limits.AdmitCaller(c.r.Context(), c.caller)
 	if err != nil {
 		return err
 	}
@@ -281,9 +280,7 @@ func (c *call) checkRateLimits() error {
 
 // rateLimitAnonymous counts a request without a signature against the rate limit of its client's address.
 func (c *call) rateLimitAnonymous() error {
-	rate, err := c.s.Limits.AdmitAddr(web.ClientAddr(c.r, c.s.Config().TrustedProxies))
-	web.SetRateLimitHeaders(c.w.Header(), rate)
-	return err
+	return c.s.Limits.AdmitAddr(c.r.Context(), web.ClientAddr(c.r, c.s.Config().TrustedProxies))
 }
 
 // checkExpectedOwner refuses a request whose X-Amz-*Expected-Bucket-Owner headers do not match the buckets' actual
@@ -317,7 +314,7 @@ func (c *call) countFailedAuth(err error) error {
 	if !slices.Contains([]storage.Kind{storage.KindInvalid, storage.KindForbidden, storage.KindUnauthenticated}, storage.KindOf(err)) {
 		return err
 	}
-	if _, limited := c.s.Limits.AdmitAddr(web.ClientAddr(c.r, c.s.Config().TrustedProxies)); limited != nil {
+	if limited := c.rateLimitAnonymous(); limited != nil {
 		return limited
 	}
 	return err

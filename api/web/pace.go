@@ -193,6 +193,7 @@ func (w *Response) begin(status int) {
 		w.Header().Set("Connection", "close")
 	}
 	setOutcomeHeader(w.Header(), status, w.record.Err)
+	setRateLimitHeaders(w.Header(), status, w.record)
 	_ = w.ctl.SetWriteDeadline(time.Now().Add(drainMax + rateGrace))
 }
 

@@ -58,18 +58,25 @@ func IdempotencyKey(h http.Header) (key string, sent, ok bool) {
 	return key, true, true
 }
 
-// SetRateLimitHeaders sets the headers that describe a rate limit, or none if there is no
-// limit.
-func SetRateLimitHeaders(h http.Header, r limits.Rate) {
-	if r.Limit == 0 {
+// setRateLimitHeaders describes the rate limit that has refused a request, or else the one with the fewest requests left.
+func setRateLimitHeaders(h http.Header, status int, rec *Record) {
+	r := rec.Rate
+	if status == http.StatusTooManyRequests {
+		r = r.Exceeded(rec.Err)
+	}
+	if r == (limits.Rate{}) {
 		return
 	}
+
 	values := [...]string{
 		strconv.FormatInt(r.Limit, 10), strconv.FormatInt(r.Remaining, 10), strconv.FormatInt(int64((r.Reset+time.Second-1)/time.Second), 10),
 	}
 	// Every answer has these headers. Setting them directly, in canonical form, saves the work of
 	// Header.Set.
 	h["Ratelimit-Limit"], h["Ratelimit-Remaining"], h["Ratelimit-Reset"] = values[0:1:1], values[1:2:2], values[2:3:3]
+	if r.Limit == 0 {
+		delete(h, "Ratelimit-Limit")
+	}
 }
 
 // forwardedMax limits how many addresses of X-Forwarded-For are read.

@@ -17,6 +17,8 @@ type Record struct {
 	Err     error     // the error of the handler
 	Render  ErrorFunc // how the API writes errors; nil until a router has the request
 
+	Rate limits.Rate // of the limit with the fewest requests left; package limits sets it
+
 	PlainHTTP bool // the node has the option plain-http
 
 	BeforeResponse func() // runs when the status is written; may be nil
@@ -34,7 +36,7 @@ type recordKey struct{}
 // WithRecord returns a context that carries a new Record.
 func WithRecord(ctx context.Context) (context.Context, *Record) {
 	rec := &Record{}
-	return context.WithValue(ctx, recordKey{}, rec), rec
+	return context.WithValue(limits.WithRate(ctx, &rec.Rate), recordKey{}, rec), rec
 }
 
 // RecordOf returns the request's Record, or a new one if it has none.
@@ -54,6 +56,5 @@ func RateLimitAnonymous(r *http.Request, l *limits.Service, trusted []netip.Pref
 		return nil
 	}
 	rec.Counted = true
-	_, err := l.AdmitAddr(ClientAddr(r, trusted))
-	return err
+	return l.AdmitAddr(r.Context(), ClientAddr(r, trusted))
 }

@@ -8,12 +8,10 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
 	"ringbin/api/web"
-	"ringbin/node/service/limits"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 )
@@ -250,20 +248,6 @@ func TestIdempotencyKey(t *testing.T) {
 		if sent != tt.sent || ok != tt.ok {
 			t.Errorf("%q: sent %t, ok %t", tt.values, sent, ok)
 		}
-	}
-}
-
-func TestSetRate(t *testing.T) {
-	t.Parallel()
-	h := http.Header{}
-	web.SetRateLimitHeaders(h, limits.Rate{})
-	if len(h) != 0 {
-		t.Errorf("no limit gives %v", h)
-	}
-	web.SetRateLimitHeaders(h, limits.Rate{Limit: 60, Remaining: 3, Reset: 1500 * time.Millisecond})
-	want := http.Header{"Ratelimit-Limit": {"60"}, "Ratelimit-Remaining": {"3"}, "Ratelimit-Reset": {"2"}}
-	if d := cmp.Diff(want, h); d != "" {
-		t.Error(d)
 	}
 }
 

@@ -129,6 +129,8 @@ type WindowReply struct {
 	Granted         int64 `cbor:"1,keyasint"`
 	Window          int64 `cbor:"2,keyasint"` // minutes since 1970
 	RemainingMillis int64 `cbor:"3,keyasint"` // milliseconds until the window ends
+
+	Used int64 `cbor:"4,keyasint,omitempty"` // requests granted in the window so far; only for response headers, and 0 from 1.4.0
 }
 
 // ProposalBatch is a group of commands that a node sends to the leader.

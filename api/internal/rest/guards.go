@@ -29,11 +29,11 @@ func CredentialsForScheme(r *http.Request, want string) string {
 
 // CountFailedAuth counts a request without valid credentials against the rate limit of
 // its address. It returns err, or rate_limited if that limit is reached.
-func CountFailedAuth(s *node.Service, w http.ResponseWriter, r *http.Request, err error) error {
+func CountFailedAuth(s *node.Service, r *http.Request, err error) error {
 	if storage.KindOf(err) != storage.KindUnauthenticated {
 		return err
 	}
-	if limited := RateLimitAddr(s, w, r); limited != nil {
+	if limited := RateLimitAddr(s, r); limited != nil {
 		return limited
 	}
 	return err
@@ -48,8 +48,6 @@ func ExplainAdminToken(err error, token string) error {
 }
 
 // RateLimitAddr counts a request against the rate limit of its client's address.
-func RateLimitAddr(s *node.Service, w http.ResponseWriter, r *http.Request) error {
-	rate, err := s.Limits.AdmitAddr(web.ClientAddr(r, s.Config().TrustedProxies))
-	web.SetRateLimitHeaders(w.Header(), rate)
-	return err
+func RateLimitAddr(s *node.Service, r *http.Request) error {
+	return s.Limits.AdmitAddr(r.Context(), web.ClientAddr(r, s.Config().TrustedProxies))
 }

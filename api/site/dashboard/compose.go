@@ -128,7 +128,7 @@ func (d *Dashboard) createPasteFromForm(w http.ResponseWriter, r *http.Request) 
 }
 
 func (d *Dashboard) createNote(w http.ResponseWriter, r *http.Request, user accounts.Caller, n notes.NewNote) error {
-	if err := d.s.Limits.Admit(limits.RateWrites, user, web.ClientAddr(r, d.s.Config().TrustedProxies)); err != nil {
+	if err := d.s.Limits.Admit(r.Context(), limits.RateWrites, user, web.ClientAddr(r, d.s.Config().TrustedProxies)); err != nil {
 		return err
 	}
 	made, err := d.s.Notes.CreateNote(r.Context(), user, n)

@@ -117,7 +117,7 @@ func (p *Pages) requestLink(w http.ResponseWriter, r *http.Request, _ httprouter
 
 func (p *Pages) mailLink(r *http.Request, email string) error {
 	client := web.ClientAddr(r, p.s.Config().TrustedProxies)
-	if err := p.s.Limits.Admit(limits.RateKeyRequests, accounts.Caller{}, client); err != nil {
+	if err := p.s.Limits.Admit(r.Context(), limits.RateKeyRequests, accounts.Caller{}, client); err != nil {
 		return err
 	}
 	return p.s.Accounts.RequestLoginLink(r.Context(), email, p.pageAfterLink(r))

@@ -129,7 +129,7 @@ func explainRefusedToken(token string) string {
 func (p *Pages) login(v *forms.Visit) error {
 	cookie, err := p.s.Accounts.OpenOperatorLogin(v.R.Context(), strings.TrimSpace(v.Field("token")))
 	if storage.KindOf(err) == storage.KindUnauthenticated {
-		if err := p.s.Limits.Admit(limits.RateWrongSecrets, accounts.Caller{}, web.ClientAddr(v.R, p.s.Config().TrustedProxies)); err != nil {
+		if err := p.s.Limits.Admit(v.R.Context(), limits.RateWrongSecrets, accounts.Caller{}, web.ClientAddr(v.R, p.s.Config().TrustedProxies)); err != nil {
 			return err
 		}
 		return &storage.Error{Op: "operator.login", Kind: storage.KindForbidden, Text: explainRefusedToken(strings.TrimSpace(v.Field("token")))}

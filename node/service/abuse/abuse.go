@@ -75,7 +75,7 @@ type NewReport struct {
 func (s *Service) Report(ctx context.Context, from netip.Addr, r NewReport) (added meta.ReportAdded, err error) {
 	const op = "abuse.Report"
 	network := reporterNetwork(from)
-	if err := s.o.Limits.Admit(limits.RateReports, accounts.Caller{}, network); err != nil {
+	if err := s.o.Limits.Admit(ctx, limits.RateReports, accounts.Caller{}, network); err != nil {
 		return added, err
 	}
 	reason, err := normalizeText(op, "reason", r.Reason, 1, ReasonMax)

@@ -1,6 +1,7 @@
 package limits
 
 import (
+	"context"
 	"math"
 	"net/netip"
 	"strings"
@@ -18,15 +19,6 @@ import (
 // Above it the least used ones are evicted. An evicted bucket is full when it is
 // needed again.
 const bucketsMax = 100_000
-
-// Rate is the state of a token bucket. Responses contain these numbers in headers, so
-// that clients can slow down in time. Limit 0 means that no limit applies and no such
-// headers are sent.
-type Rate struct {
-	Limit     int64
-	Remaining int64
-	Reset     time.Duration // until the bucket is full
-}
 
 // reportsPerHour is how many reports of abuse a node takes from one address.
 const reportsPerHour = 10
@@ -97,28 +89,28 @@ func newRates() *rates {
 
 // AdmitCaller counts one request against the rate limit of the caller's API key. The operator has no limit. Above the
 // limit it returns KindRateLimited with RetryAfter and the details "limit" and "scope".
-func (s *Service) AdmitCaller(c accounts.Caller) (Rate, error) {
+func (s *Service) AdmitCaller(ctx context.Context, c accounts.Caller) error {
 	limit := s.state.Settings().RateKeyPerMinute
 	if c.Rate > 0 {
 		limit = c.Rate
 	}
 	if c.Operator {
-		return Rate{}, nil
+		return nil
 	}
-	return takeToken(s.rates.keys, fairshare.AccountTenant(c.Key), allowancePer(time.Minute, limit), "key")
+	return countRequest(ctx, s.rates.keys, fairshare.AccountTenant(c.Key), allowancePer(time.Minute, limit), "key")
 }
 
 // AdmitAddr counts a request without valid credentials against the bucket of its address. For
 // IPv6 it also counts against the buckets of the enclosing networks. It returns the same
 // errors as AdmitCaller.
-func (s *Service) AdmitAddr(a netip.Addr) (Rate, error) {
-	return takeToken(s.rates.addrs, fairshare.ClientTenant(a), allowancePer(time.Minute, s.state.Settings().RateIPPerMinute), "ip")
+func (s *Service) AdmitAddr(ctx context.Context, a netip.Addr) error {
+	return countRequest(ctx, s.rates.addrs, fairshare.ClientTenant(a), allowancePer(time.Minute, s.state.Settings().RateIPPerMinute), "ip")
 }
 
 // Admit counts one request to the Paste69 API against the rate limit of its class. Reads and writes with an API key are
 // counted per key, and all other requests per IP address. Above the limit it returns KindRateLimited with RetryAfter
 // and the details "limit" and "scope".
-func (s *Service) Admit(class RateClass, c accounts.Caller, a netip.Addr) error {
+func (s *Service) Admit(ctx context.Context, class RateClass, c accounts.Caller, a netip.Addr) error {
 	r := s.state.Settings().Paste69.Rates
 	byKey, byAddr := r.ReadKey, allowanceOf(r.ReadAddr)
 	switch class {
@@ -127,18 +119,16 @@ func (s *Service) Admit(class RateClass, c accounts.Caller, a netip.Addr) error 
 		byKey, byAddr = r.WriteKey, allowanceOf(r.WriteAddr)
 	case RateKeyRequests:
 		c, byAddr = accounts.Caller{}, allowancePer(time.Hour, r.KeyRequestsPerHour)
-	case RateWrongSecrets:
-		c, byAddr = accounts.Caller{}, allowancePer(time.Minute, r.WrongSecretsPerMinute)
+	case RateWrongSecrets: // not reported, so that a response does not show whether a secret was checked
+		_, err := takeToken(s.rates.pasteAddrs[class], fairshare.ClientTenant(a), allowancePer(time.Minute, r.WrongSecretsPerMinute), "ip")
+		return err
 	case RateReports:
 		c, byAddr = accounts.Caller{}, allowancePer(time.Hour, reportsPerHour)
 	}
-	var err error
 	if c.Key != "" {
-		_, err = takeToken(s.rates.pasteKeys[class], fairshare.AccountTenant(c.Key), allowanceOf(byKey), "key")
-	} else {
-		_, err = takeToken(s.rates.pasteAddrs[class], fairshare.ClientTenant(a), byAddr, "ip")
+		return countRequest(ctx, s.rates.pasteKeys[class], fairshare.AccountTenant(c.Key), allowanceOf(byKey), "key")
 	}
-	return err
+	return countRequest(ctx, s.rates.pasteAddrs[class], fairshare.ClientTenant(a), byAddr, "ip")
 }
 
 // CheckWrongSecrets returns KindRateLimited if an IP address has sent too many wrong secrets. The check itself does not
@@ -153,6 +143,13 @@ func (s *Service) CheckWrongSecrets(a netip.Addr) error {
 // since anybody can enter another person's address. It returns the same errors as Admit.
 func (s *Service) AdmitEmail(email string) error {
 	_, err := takeToken(s.rates.emails, fairshare.AccountTenant(strings.ToLower(email)), allowancePer(24*time.Hour, s.state.Settings().Paste69.Rates.KeyRequestsPerDayEmail), "email")
+	return err
+}
+
+// countRequest takes a token for a request, and reports the bucket's state to its context.
+func countRequest(ctx context.Context, cache *buckets, who fairshare.Tenant, a allowance, scope string) error {
+	rate, err := takeToken(cache, who, a, scope)
+	report(ctx, rate)
 	return err
 }
 

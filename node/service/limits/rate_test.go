@@ -144,7 +144,7 @@ func TestPasteRates(t *testing.T) {
 		n := 0
 		var err error
 		for ; n < 20 && err == nil; n++ {
-			err = s.Admit(c.class, c.who, c.from)
+			err = s.Admit(t.Context(), c.class, c.who, c.from)
 		}
 		// On a slow machine a bucket may get new tokens during the loop.
 		if c.max < 0 && err != nil || c.max >= 0 && (n < c.max+1 || n > c.max+3) {

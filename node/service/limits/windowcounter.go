@@ -92,7 +92,7 @@ func (c *windowCounter) grantRequests(q peer.WindowRequest, entry uint64, wall i
 	}
 	n := min(q.Want, g.limit-g.sum)
 	g.sum += n
-	return peer.WindowReply{Granted: n, Window: c.window, RemainingMillis: (c.window+1)*windowLength.Milliseconds() - wall}, nil
+	return peer.WindowReply{Granted: n, Used: g.sum, Window: c.window, RemainingMillis: (c.window+1)*windowLength.Milliseconds() - wall}, nil
 }
 
 // CountWindow grants requests from a key's cluster-wide per-minute limit. Only the one node that tracks the key's limit

@@ -57,6 +57,7 @@ type keyState struct {
 	block
 
 	unanswered time.Time // when the counter last did not answer; protected by the block's lock
+	used       int64     // requests that the counter had granted to all nodes at its last reply; protected by the same lock
 
 	// Protected by the lock of windows.
 	requests int64 // requests being decided: one asks the counter, and the others wait
@@ -94,20 +95,24 @@ func (w *windows) admitClusterWide(ctx context.Context, key string, limit int64)
 			return errUnanswered
 		}
 		k.left, k.until = reply.Granted, now.Add(time.Duration(reply.RemainingMillis)*time.Millisecond)
+		k.used = reply.Used
 		return nil
 	})
 	switch {
 	case err != nil:
-		return w.admitLocally(k, limit)
+		return w.admitLocally(ctx, k, limit)
 	case !admitted:
+		report(ctx, Rate{Limit: limit, Reset: time.Until(k.until)})
 		return rateLimitedError(limit, time.Until(k.until))
 	}
+	remaining := min(max(0, limit-k.used)+k.left, limit-1)
+	report(ctx, Rate{Limit: limit, Remaining: remaining, Reset: max(0, time.Until(k.until))})
 	return nil
 }
 
 // admitLocally is the fallback for when the node that tracks a key's cluster-wide limit is unavailable. It admits
 // requests locally, up to this node's share of the per-minute limit.
-func (w *windows) admitLocally(k *keyState, limit int64) error {
+func (w *windows) admitLocally(ctx context.Context, k *keyState, limit int64) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.advanceWindow()
@@ -115,8 +120,11 @@ func (w *windows) admitLocally(k *keyState, limit int64) error {
 		k.window, k.alone, k.limit = w.window, 0, limit
 	}
 	parts := shareParts * int64(max(1, w.nodes()))
-	if k.alone >= (k.limit+parts-1)/parts {
-		return rateLimitedError(limit, time.Duration((w.window+1)*windowLength.Milliseconds()-w.wall())*time.Millisecond)
+	share := (k.limit + parts - 1) / parts
+	reset := time.Duration((w.window+1)*windowLength.Milliseconds()-w.wall()) * time.Millisecond
+	report(ctx, Rate{Limit: limit, Remaining: max(0, share-k.alone-1), Reset: reset})
+	if k.alone >= share {
+		return rateLimitedError(limit, reset)
 	}
 	k.alone++
 	return nil
