@@ -72,11 +72,14 @@ func TestRestrictedKeysOnEveryRoute(t *testing.T) {
 	inside["/v3/qs/"] = inside["/v3/b/"]
 
 	for _, k := range []walkedKey{
-		{"upload-only key", upload.ID, upload.Key, outside, []string{"hashbin POST /api/content"}},
+		{"upload-only key", upload.ID, upload.Key, outside, []string{
+			"hashbin POST /api/content", "hashbin POST /api/uploads", "hashbin GET /api/uploads",
+			"hashbin GET /api/uploads/:id", "hashbin PATCH /api/uploads/:id", "hashbin POST /api/uploads/:id", "hashbin DELETE /api/uploads/:id",
+		}},
 		{"key for another collection", all.ID, all.Key, outside, []string{"jsonbin POST /v3/b"}},
 		{"key for the bin's collection", keeps.ID, keeps.Key, inside, []string{
 			"jsonbin POST /v3/b", "jsonbin GET /v3/b/:id", "jsonbin GET /v3/b/:id/latest", "jsonbin GET /v3/b/:id/:version", "jsonbin GET /v3/qs/:id",
-			"jsonbin PUT /v3/b/:id", "jsonbin DELETE /v3/b/:id",
+			"jsonbin PUT /v3/b/:id", "jsonbin PATCH /v3/b/:id", "jsonbin DELETE /v3/b/:id",
 		}},
 	} {
 		b.walkWithKey(k)

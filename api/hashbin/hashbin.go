@@ -29,10 +29,11 @@ type dialect struct {
 // that belong to no other API. It also answers requests for unknown paths.
 func New(s *node.Service) *web.Router {
 	d := &dialect{s: s}
-	rt := web.NewRouter(accounts.APIHashBin, d.writeErrorOrPage, web.RespondToOptions)
+	rt := web.NewRouter(accounts.APIHashBin, d.writeErrorOrPage, d.respondToOptions)
 	d.addAccountRoutes(rt)
 	d.addUndoRoutes(rt)
 	d.addContentRoutes(rt)
+	d.addResumableRoutes(rt)
 	return rt
 }
 

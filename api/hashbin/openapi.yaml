@@ -989,9 +989,10 @@ paths:
         - $ref: '#/components/parameters/retentionMonthsQuery'
         - $ref: '#/components/parameters/costMaxQuery'
         - $ref: '#/components/parameters/filename'
+        - $ref: '#/components/parameters/reuse'
         - $ref: '#/components/parameters/idempotencyKey'
       requestBody:
-        required: true
+        description: Required, unless reuse is set
         content:
           application/octet-stream:
             schema: {type: string, format: binary}
@@ -1064,6 +1065,230 @@ paths:
           $ref: '#/components/responses/BadRequest'
         "401":
           $ref: '#/components/responses/Unauthenticated'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/uploads:
+    post:
+      operationId: beginResumableUpload
+      tags: [content]
+      summary: Begin a resumable upload with tus 1.0 (extension)
+      description: Checks the size, the price and the quota. X-Content-Hash is optional. An empty upload is finished immediately.
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/tusResumable'
+        - $ref: '#/components/parameters/uploadLength'
+        - $ref: '#/components/parameters/uploadMetadata'
+        - $ref: '#/components/parameters/contentHash'
+        - $ref: '#/components/parameters/uploadRetentionDays'
+        - $ref: '#/components/parameters/costMaxQuery'
+        - $ref: '#/components/parameters/filename'
+      responses:
+        "201":
+          description: The upload has begun
+          headers:
+            Location: {$ref: '#/components/headers/Location'}
+            Upload-Offset: {$ref: '#/components/headers/Upload-Offset'}
+            Upload-Expires: {$ref: '#/components/headers/Upload-Expires'}
+            X-Content-Hash: {$ref: '#/components/headers/X-Content-Hash'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ResumableUpload'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "402":
+          $ref: '#/components/responses/PaymentRequired'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "412":
+          $ref: '#/components/responses/PreconditionFailed'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/NoRoom'
+    get:
+      operationId: listResumableUploads
+      tags: [content]
+      summary: The caller's unfinished uploads (extension)
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/announcedCid'
+        - $ref: '#/components/parameters/limit'
+        - $ref: '#/components/parameters/cursor'
+      responses:
+        "200":
+          description: A page of uploads
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ResumableUploads'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "412":
+          $ref: '#/components/responses/PreconditionFailed'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+  /api/uploads/{id}:
+    get:
+      operationId: getResumableUpload
+      tags: [content]
+      summary: The offset of a resumable upload, and its result once it is finished (extension)
+      description: HEAD returns the same headers.
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/id'
+      responses:
+        "200":
+          description: The upload
+          headers:
+            Upload-Offset: {$ref: '#/components/headers/Upload-Offset'}
+            Upload-Expires: {$ref: '#/components/headers/Upload-Expires'}
+            X-Content-Hash: {$ref: '#/components/headers/X-Content-Hash'}
+            Upload-Length: {$ref: '#/components/headers/Upload-Length'}
+            Upload-Metadata: {$ref: '#/components/headers/Upload-Metadata'}
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/ResumableUpload'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "412":
+          $ref: '#/components/responses/PreconditionFailed'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+    patch:
+      operationId: appendToResumableUpload
+      tags: [content]
+      summary: Send the next bytes of a resumable upload (extension)
+      description: The last byte stores the content and charges the account, once. After any failure, read the offset and continue from there.
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/id'
+        - $ref: '#/components/parameters/tusResumable'
+        - $ref: '#/components/parameters/uploadOffset'
+      requestBody:
+        required: true
+        content:
+          application/offset+octet-stream:
+            schema: {type: string, format: binary}
+      responses:
+        "204":
+          description: The bytes are stored
+          headers:
+            Upload-Offset: {$ref: '#/components/headers/Upload-Offset'}
+            Upload-Expires: {$ref: '#/components/headers/Upload-Expires'}
+            X-Content-Hash: {$ref: '#/components/headers/X-Content-Hash'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "402":
+          $ref: '#/components/responses/PaymentRequired'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "412":
+          $ref: '#/components/responses/PreconditionFailed'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "415":
+          $ref: '#/components/responses/WrongMediaType'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/NoRoom'
+    post:
+      operationId: overrideResumableUploadMethod
+      tags: [content]
+      summary: PATCH or DELETE, for a client that cannot send these methods (extension)
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/id'
+        - $ref: '#/components/parameters/tusResumable'
+        - $ref: '#/components/parameters/methodOverride'
+        - $ref: '#/components/parameters/uploadOffsetOfOverride'
+      requestBody:
+        required: false
+        content:
+          application/offset+octet-stream:
+            schema: {type: string, format: binary}
+      responses:
+        "204":
+          description: As for that method
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "402":
+          $ref: '#/components/responses/PaymentRequired'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "412":
+          $ref: '#/components/responses/PreconditionFailed'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "415":
+          $ref: '#/components/responses/WrongMediaType'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
+        "507":
+          $ref: '#/components/responses/NoRoom'
+    delete:
+      operationId: abortResumableUpload
+      tags: [content]
+      summary: Delete an unfinished upload (extension)
+      security: [{bearer: []}, {apiKey: []}]
+      parameters:
+        - $ref: '#/components/parameters/id'
+      responses:
+        "204":
+          description: The upload is deleted, and its quota is free
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "412":
+          $ref: '#/components/responses/PreconditionFailed'
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":
@@ -1637,6 +1862,12 @@ components:
     Cache-Control: {required: true, schema: {type: string}}
     WWW-Authenticate: {required: true, schema: {type: string}}
     Content-Range: {required: true, schema: {type: string}}
+    Location: {description: "The path of the upload, on any node", required: true, schema: {type: string}}
+    Upload-Offset: {description: "The bytes that the cluster has. It equals the length only if the content is stored and charged", required: true, schema: {type: integer, format: int64}}
+    Upload-Length: {required: true, schema: {type: integer, format: int64}}
+    Upload-Metadata: {description: As sent when the upload began, schema: {type: string}}
+    Upload-Expires: {description: "An HTTP date, while the upload is unfinished", schema: {type: string}}
+    X-Content-Hash: {description: "The CID, once the upload is finished", schema: {type: string}}
   parameters:
     id: {name: id, in: path, required: true, schema: {type: string}}
     bucketName: {name: name, in: path, required: true, schema: {type: string}}
@@ -1660,6 +1891,15 @@ components:
     contentHash: {name: X-Content-Hash, in: header, description: "The CID of the body; required in the documented form", schema: {type: string}}
     retentionDays: {name: X-Retention-Days, in: header, description: "Required in the documented form", schema: {type: integer, minimum: 30, maximum: 36480, multipleOf: 30}}
     idempotencyKey: {name: Idempotency-Key, in: header, description: "The same key and request are executed and charged once, for 7 days", schema: {type: string, minLength: 1, maxLength: 255}}
+    reuse: {name: reuse, in: query, description: "true: the request has no body, and repeats the account's own live upload of X-Content-Hash. Without an intact one it fails with 404 content_not_found (extension)", schema: {type: boolean}}
+    tusResumable: {name: Tus-Resumable, in: header, required: true, description: Must be 1.0.0, schema: {type: string}}
+    uploadLength: {name: Upload-Length, in: header, required: true, description: The size of the content in bytes, schema: {type: integer, format: int64, minimum: 0}}
+    uploadMetadata: {name: Upload-Metadata, in: header, description: "Keys with values in base64. filename and filetype set the name and the media type", schema: {type: string, maxLength: 4096}}
+    uploadRetentionDays: {name: X-Retention-Days, in: header, required: true, schema: {type: integer, minimum: 30, maximum: 36480, multipleOf: 30}}
+    uploadOffset: {name: Upload-Offset, in: header, required: true, description: "The upload's offset. Another value fails with 409 conflict", schema: {type: integer, format: int64, minimum: 0}}
+    uploadOffsetOfOverride: {name: Upload-Offset, in: header, description: Required for PATCH, schema: {type: integer, format: int64, minimum: 0}}
+    methodOverride: {name: X-HTTP-Method-Override, in: header, required: true, description: PATCH or DELETE, schema: {type: string}}
+    announcedCid: {name: cid, in: query, description: "Only uploads that began with this X-Content-Hash; required with an upload-only key", schema: {type: string}}
     download: {name: download, in: query, description: "true: respond with Content-Disposition attachment", schema: {type: string}}
     saveAs: {name: filename, in: query, description: "The name in Content-Disposition, under which a browser saves the content (extension)", schema: {type: string}}
     range: {name: Range, in: header, schema: {type: string}}
@@ -1695,7 +1935,7 @@ components:
         application/json:
           schema: {$ref: '#/components/schemas/ErrorConflict'}
     PreconditionFailed:
-      description: "If-Match or If-None-Match failed"
+      description: "If-Match or If-None-Match failed, or Tus-Resumable is not 1.0.0"
       content:
         application/json:
           schema: {$ref: '#/components/schemas/ErrorPreconditionFailed'}
@@ -1704,6 +1944,11 @@ components:
       content:
         application/json:
           schema: {$ref: '#/components/schemas/ErrorTooLarge'}
+    WrongMediaType:
+      description: "Content-Type is not application/offset+octet-stream"
+      content:
+        application/json:
+          schema: {$ref: '#/components/schemas/ErrorBadRequest'}
     RangeNotSatisfiable:
       description: "The requested range is outside the content"
       headers:
@@ -2296,6 +2541,28 @@ components:
         existing: {type: boolean}
         filename: {type: string, description: Only if the filename of the request was stored}
         former_cid: {type: string, description: The content that had this filename before. It stays stored}
+    ResumableUpload:
+      type: object
+      required: [id, length, offset, expires_at, cid, retention_days, filename, content_type, max_cost_cents]
+      additionalProperties: false
+      properties:
+        id: {type: string}
+        length: {type: integer, format: int64, minimum: 0}
+        offset: {type: integer, format: int64, minimum: 0}
+        expires_at: {type: string, description: "When this record expires, not the content", pattern: '^[0-9]{4}-[0-9]{2}-[0-9]{2}T[0-9]{2}:[0-9]{2}:[0-9]{2}Z$'}
+        cid: {type: string, nullable: true, description: The CID that the client announced}
+        retention_days: {type: integer}
+        filename: {type: string, nullable: true}
+        content_type: {type: string, nullable: true}
+        max_cost_cents: {type: integer, format: int64, nullable: true}
+        result: {$ref: '#/components/schemas/Upload'}
+    ResumableUploads:
+      type: object
+      required: [items, next_cursor]
+      additionalProperties: false
+      properties:
+        items: {type: array, items: {$ref: '#/components/schemas/ResumableUpload'}}
+        next_cursor: {type: string, nullable: true}
     UploadSecondForm:
       type: object
       required: [cid, size, size_bytes, cost_cents, new_balance_cents, existing, expiration, expires_at, url]

@@ -16,6 +16,8 @@ const (
 
 	apiDashboard    = "dashboard"
 	dashboardUpload = "/dashboard/buckets/:name" // passes its requests on to S3, which checks them again
+	tusUploads      = "/api/uploads"
+	tusUpload       = "/api/uploads/:id"
 )
 
 func applied(text string, on ...string) Decision {
@@ -56,9 +58,12 @@ func HeaderRules() []HeaderRule {
 func bodyRules() []HeaderRule {
 	const (
 		whole  = "The body is the whole file"
-		resume = "Uploads cannot be resumed or sent in pieces: send the whole file without this header, or use an S3 multipart upload"
+		resume = "This request cannot send a file in pieces: send the whole file without this header, or use /api/uploads (tus) or an S3 multipart upload"
 	)
 	digestOnPages := rejected("The dashboard stores a form's files before it has read the whole body: remove the header, or use an API", apiDashboard)
+	digestOnChunks := rejected("A chunk is stored before its end has arrived: remove the header, and begin the upload with X-Content-Hash", tusUploads, tusUpload)
+	offersProtocol := harmless("It only offers a protocol, which the response does not take up")
+	fromStart := harmless(whole).when("it is `0`", valueIs("0"))
 	return []HeaderRule{
 		rule(names("Content-Length", "Transfer-Encoding", "Expect"),
 			applied("A body that ends early is not stored. Only `chunked` and `100-continue` are accepted")),
@@ -71,22 +76,28 @@ func bodyRules() []HeaderRule {
 			rejected("It selects a part only for reads: remove it, and send the whole record with PUT, or a bin's changes with PATCH",
 				"/v3/b/:id", "/v3/b/:id/versions", "/v3/xl/b/:id", "/v3/s/:id"),
 			harmless("The request replaces or deletes no record")),
-		rule(names("Upload-Offset", "X-Goog-Upload-Offset"), harmless(whole).when("it is `0`", valueIs("0")), rejected(resume)),
-		rule(names("Upload-Length"), harmless(whole).when("it is the size of the body", isBodySize), rejected(resume)),
+		rule(names("Upload-Offset"), applied("It must be the upload's offset", tusUpload), fromStart, rejected(resume)),
+		rule(names("X-Goog-Upload-Offset"), fromStart, rejected(resume)),
+		rule(names("Upload-Length"), applied("It is the size of the content", tusUploads), harmless("The length was set when the upload began", tusUpload),
+			harmless(whole).when("it is the size of the body", isBodySize), rejected(resume)),
+		rule(names("Upload-Checksum"), digestOnChunks, harmless("Only tus defines it")),
 		rule(names("Upload-Complete"), harmless(whole).when("it is `?1`", valueIs("?1")), rejected(resume)),
 		rule(names("Upload-Incomplete"), harmless(whole).when("it is `?0`", valueIs("?0")), rejected(resume)),
-		rule(names("Upload-Concat", "Upload-Defer-Length", "X-Update-Range", "X-Goog-Resumable"), rejected(resume)),
-		rule(names("Tus-Resumable", "Upload-Draft-Interop-Version"), harmless("It only offers a protocol, which the response does not take up")),
+		rule(names("Upload-Concat", "Upload-Defer-Length"),
+			rejected("This extension of tus is not supported: send Upload-Length, and the chunks in order", tusUploads, tusUpload), rejected(resume)),
+		rule(names("X-Update-Range", "X-Goog-Resumable"), rejected(resume)),
+		rule(names("Tus-Resumable"), applied("It must be `1.0.0`", tusUploads, tusUpload), offersProtocol),
+		rule(names("Upload-Draft-Interop-Version"), offersProtocol),
 		rule(names("Content-Encoding"),
 			applied("The bytes are stored as sent, and an object keeps the header", APIS3, dashboardUpload),
 			applied("`gzip` is decompressed, and a body in another encoding is refused", "paste69", "jsonbin", "pastewizard"),
-			applied("A compressed upload is refused, because the CID is computed from the bytes as sent", "POST /api/content"),
+			applied("A compressed upload is refused, because the CID is computed from the bytes as sent", "POST /api/content", tusUpload),
 			harmless("A compressed body is either decompressed or fails to parse")),
 		rule(names("Content-Transfer-Encoding"),
 			rejected("HTTP bodies are not decoded: send the bytes themselves").when("it is `base64` or `quoted-printable`", valueIs("base64", "quoted-printable")),
 			harmless("The body needs no decoding")),
-		rule(names("Content-MD5"), digestOnPages, applied("A body with another MD5 is refused")),
-		rule(names("Content-Digest", "Repr-Digest", "Digest"), digestOnPages,
+		rule(names("Content-MD5"), digestOnPages, digestOnChunks, applied("A body with another MD5 is refused")),
+		rule(names("Content-Digest", "Repr-Digest", "Digest"), digestOnPages, digestOnChunks,
 			applied("A body with another digest is refused. Algorithms other than `sha-256`, `sha-512`, `sha` and `md5` are ignored")),
 		rule(names("Trailer"),
 			rejected("Digests in HTTP trailers are not verified: send the digest as a header").when("it announces a digest", announcesDigest),
@@ -127,10 +138,11 @@ func conditionRules() []HeaderRule {
 }
 
 func otherStandardRules() []HeaderRule {
+	ownMethod := harmless("It overrides nothing").when("it names the request's method", isOwnMethod)
+	otherMethod := rejected("Send the request with the method that you want")
 	return []HeaderRule{
-		rule(names("X-HTTP-Method-Override", "X-HTTP-Method", "X-Method-Override"),
-			harmless("It overrides nothing").when("it names the request's method", isOwnMethod),
-			rejected("Send the request with the method that you want")),
+		rule(names("X-HTTP-Method-Override"), applied("It selects `PATCH` or `DELETE`, as tus requires", "POST "+tusUpload), ownMethod, otherMethod),
+		rule(names("X-HTTP-Method", "X-Method-Override"), ownMethod, otherMethod),
 		rule(names("Idempotency-Key"),
 			applied("A retry gets the first response",
 				"POST /api/content", "POST /api/content/:cid/extend", "DELETE /api/content/:cid", "POST /api/admin/accounts", "POST /api/admin/accounts/:id/deposit",

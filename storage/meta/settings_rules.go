@@ -88,7 +88,7 @@ var settingRules = []settingRule{
 	{name: "pastewizard.cors", text: "Allow cross-origin requests (CORS)."},
 
 	{name: "s3.lock_days", unit: unitDays, maximum: daysAheadMax, level: Level3, text: "Maximum retention period of an object lock. 0: 3650 days."},
-	{name: "s3.upload_days", unit: unitDays, maximum: daysAheadMax, level: Level2, text: "Time after which an incomplete multipart upload expires. 0: 7 days."},
+	{name: "s3.upload_days", unit: unitDays, maximum: daysAheadMax, level: Level2, text: "Time after which an incomplete multipart or resumable upload expires. 0: 7 days."},
 	{name: "s3.encrypted_volumes", level: Level3, text: "Declare that the volumes of all nodes are encrypted. While s3.encryption is off, responses then report server-side encryption (AES256), and clients can request it."},
 	{name: "s3.require_signature_v4", level: Level4, text: "Reject requests, presigned URLs and forms that use AWS Signature Version 2."},
 	{name: "s3.confine_public_objects", level: Level5, text: "Serve public objects only on the S3 port and at the S3 domain, so a node with neither serves none. On the public port, presigned URLs still work, but browsers show only images and media, and save other objects."},

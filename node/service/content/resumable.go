@@ -120,6 +120,9 @@ func (r Resumables) read(c accounts.Caller, id string) (u meta.Upload, found boo
 	if !u.Resumable.IsFinished() {
 		return u, true, nil
 	}
+	if c.UploadsOnly() { // a full-access key may have sent the last chunk
+		u.Resumable.Result.BalanceCents, u.Resumable.Result.Former = 0, nil
+	}
 	_, found, err = r.s.state.Applied.Reference(c.Account, u.Resumable.Result.CID, now)
 	return u, found, err
 }

@@ -206,6 +206,9 @@ func (a *appender) endBody(body *arrivingBody) error {
 	if extra, _ := io.CopyN(io.Discard, body, 1); extra > 0 {
 		return chunkTooLongError(a.upload.Resumable)
 	}
+	if err := body.brokenError(); err != nil {
+		return err
+	}
 	if a.early != nil {
 		a.early.endBody()
 	}
