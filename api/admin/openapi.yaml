@@ -5,6 +5,7 @@ info:
   description: >-
     Accounts, payments, takedowns, settings, cluster members and backups. Every node serves it on its admin port, and on its
     public port while the setting admin_api is on. Errors have the format of the HashBin API. Clients must ignore unknown fields.
+    Every response has the headers X-Request-Id and X-Node, the ID of the node that responded.
   license:
     name: Apache-2.0
     url: https://www.apache.org/licenses/LICENSE-2.0

@@ -6,6 +6,7 @@ info:
     Content by its 256t content identifier (CID), API keys and a prepaid balance. Any node serves any
     request. A 2xx response to a write means that a quorum has committed it and stored its content durably.
     Clients must ignore unknown fields. /openapi/admin.yaml describes the admin API.
+    Every response has the headers X-Request-Id and X-Node, the ID of the node that responded.
   license:
     name: Apache-2.0
     url: https://www.apache.org/licenses/LICENSE-2.0

@@ -10,7 +10,7 @@ func TestDocument(t *testing.T) {
 	t.Parallel()
 	dialect.CheckOpenAPI(t,
 		"BinCreatedMeta.name", "BinCreatedMeta.collectionId", "BinUpdatedMeta.version", "CollectionItem.schemaDocId", "Snippet.name",
-		"XLCreatedMeta.name", "BinRead.records")
+		"XLCreatedMeta.name", "BinRead.records", "Permissions.collectionId")
 }
 
 func TestRoutesAndDocumentAgree(t *testing.T) {

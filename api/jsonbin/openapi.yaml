@@ -5,6 +5,7 @@ info:
   description: >-
     Bins of JSON with versions, collections, schema docs and access keys. Any node of the cluster serves any request. Paths are case-insensitive, and a trailing slash is ignored. A success is always 200, even
     if it creates something. Every error is an object with a message. Records are stored and sent as they were written, without insignificant white space.
+    Every response has the headers X-Request-Id and X-Node, the ID of the node that responded.
   license:
     name: Apache-2.0
     url: https://www.apache.org/licenses/LICENSE-2.0
@@ -697,8 +698,8 @@ paths:
         "503": {$ref: '#/components/responses/Unavailable'}
 components:
   securitySchemes:
-    master: {type: apiKey, in: header, name: X-Master-Key, description: "Grants full access, and takes precedence over an access key"}
-    access: {type: apiKey, in: header, name: X-Access-Key, description: "Grants access to bins according to its permissions"}
+    master: {type: apiKey, in: header, name: X-Master-Key, description: "The master key, or the account's full-access key. Takes precedence over an access key"}
+    access: {type: apiKey, in: header, name: X-Access-Key, description: "Grants access to bins according to its permissions, and only in its collection if it has one"}
   parameters:
     IdempotencyKey:
       name: Idempotency-Key
@@ -877,6 +878,7 @@ components:
       required: [bins]
       properties:
         bins: {$ref: '#/components/schemas/Rights'}
+        collectionId: {type: string, description: "Restricts the key to the bins of this collection. It cannot be changed later"}
     Name:
       type: object
       additionalProperties: false

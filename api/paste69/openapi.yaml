@@ -11,6 +11,7 @@ info:
     X-Filename is stored as it is if it has neither content nor url, or has other members and the name of a JSON file.
     GET ignores punctuation at the end of a link. This file omits the web pages, the HTML that browsers receive instead of JSON,
     and aliases such as /raw/{id} and PUT /{filename}.
+    Every response has the headers X-Request-Id and X-Node, the ID of the node that responded.
   license:
     name: Apache-2.0
     url: https://www.apache.org/licenses/LICENSE-2.0
@@ -578,7 +579,7 @@ paths:
           $ref: '#/components/responses/Unavailable'
 components:
   securitySchemes:
-    bearer: {type: http, scheme: bearer}
+    bearer: {type: http, scheme: bearer, description: "A Paste69 key, or the account's full-access key"}
     apiKey: {type: apiKey, in: header, name: X-Api-Key}
     queryKey: {type: apiKey, in: query, name: api_key}
     deleteKey: {type: apiKey, in: header, name: X-Delete-Key}

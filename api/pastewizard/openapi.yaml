@@ -7,6 +7,7 @@ info:
     message. Every request needs a token: in the Authorization header, else in the query, else as a field of the body. Bodies
     are JSON, urlencoded forms or multipart forms, with the same fields. Flags are 0 and 1. Times are UTC.
     HEAD works like GET, but burns nothing and counts nothing. The scope admin passes every check.
+    Every response has the headers X-Request-Id and X-Node, the ID of the node that responded.
   license:
     name: Apache-2.0
     url: https://www.apache.org/licenses/LICENSE-2.0
@@ -248,7 +249,7 @@ paths:
         "503": {$ref: '#/components/responses/Unavailable'}
 components:
   securitySchemes:
-    bearer: {type: http, scheme: bearer}
+    bearer: {type: http, scheme: bearer, description: "A token, or the account's full-access key"}
     query: {type: apiKey, in: query, name: token}
   parameters:
     IdempotencyKey:
