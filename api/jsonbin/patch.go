@@ -11,6 +11,12 @@ import (
 	"ringbin/storage/meta"
 )
 
+// How many copies of a text are in memory.
+const (
+	patchCopies = 3 // the body, compacted, and parsed
+	mergeCopies = 3 // at most: the record, and a result as long as the record and the patch
+)
+
 // patchedBin is the result of a patch.
 type patchedBin struct {
 	record []byte
@@ -26,12 +32,15 @@ func (c *call) patchBin() error {
 	}
 	c.setETag(b)
 
+	c.expectPatchMemory(min(c.r.ContentLength, c.settings.RecordMaxBytes), patchCopies)
 	text, release, err := c.readRecord("Patch", c.settings.RecordMaxBytes, blankPatch, true)
 	defer release()
 	if err != nil {
 		return err
 	}
-	if _, err := fairshare.Reserve(c.r.Context(), "jsonbin.patchBin", mergepatch.Memory(text)); err != nil {
+	parsedSize := mergepatch.Memory(text)
+	c.expectPatchMemory(parsedSize, 1)
+	if _, err := fairshare.Reserve(c.r.Context(), "jsonbin.patchBin", parsedSize); err != nil {
 		return err
 	}
 	changes, err := mergepatch.Parse(text)
@@ -48,6 +57,14 @@ func (c *call) patchBin() error {
 		made, err = c.readPatchedBin(b.ID, first.Version)
 	}
 	return c.respondToUpdate(made.record, made.update, err)
+}
+
+// expectPatchMemory announces the copies of size bytes that a patch keeps while it waits for its turn. They must leave room
+// for the merge of the patch whose turn it is, whose record may have any size by then.
+func (c *call) expectPatchMemory(size, copies int64) {
+	if size > fairshare.Allowance {
+		fairshare.Expect(c.r.Context(), copies*size+mergeCopies*c.settings.RecordMaxBytes)
+	}
 }
 
 // binToPatch makes the checks that need no body, and returns the bin.
