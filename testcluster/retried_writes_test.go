@@ -143,6 +143,7 @@ func TestRetriedWritesTakeEffectOnce(t *testing.T) {
 	r.once(pastes, "PUT /u/"+link+"/expire", `{"expires_in":"1d"}`)
 
 	note := r.once(notes, "POST /api/v1/paste_create.php", `{"content":"a","password":"one"}`)
+	r.once(notes, "POST /api/v1/paste_create.php", `{"content":"a","highlight":true}`)
 	r.once(notes, "POST /api/v1/paste_edit.php", `{"hash":"`+note+`","content":"one"}`)
 
 	collection := r.once(bins, "POST /v3/c", "", "X-Collection-Name: one")

@@ -9,7 +9,7 @@ import (
 )
 
 // optionFields are the fields beside the content that decide what a write to a paste does.
-var optionFields = []fieldName{"hash", "title", "language", "privacy", "expiry", "password", "clear_password", "burn_after_read"}
+var optionFields = []fieldName{"hash", "title", "language", "privacy", "expiry", "password", "clear_password", "burn_after_read", "highlight"}
 
 // once calls write, unless the request repeats one that has succeeded.
 func (c *call) once(content []byte, write func() error) (*state.Replay, error) {
