@@ -233,7 +233,7 @@ type Request struct {
 	Method, Path string
 	Header       map[string]string
 	Body         func() (body io.ReadCloser, size int64, err error) // called for each attempt; nil: no body
-	Write        bool                                               // adds an Idempotency-Key, which makes a retry safe
+	Write        bool                                               // adds an Idempotency-Key unless Header has one, which makes a retry safe
 	// Once marks a write to an API that does not support Idempotency-Key. Such a request is retried
 	// only if it is certain that no node has carried it out.
 	Once bool
@@ -259,7 +259,7 @@ var errEarlierAttempt = errors.New("an earlier attempt may have been carried out
 func (c *Client) retry(ctx context.Context, r Request) (*http.Response, error) {
 	var wasUnclear bool
 	resp, err := c.sendUntilAnswered(ctx, r, &wasUnclear)
-	if r.Write && wasUnclear && hadNoEffect(err) {
+	if r.Write && wasUnclear && (hadNoEffect(err) || IsOverQuota(err)) { // the earlier attempt may be what fills the quota
 		return nil, fmt.Errorf("%w; %w", err, errEarlierAttempt)
 	}
 	return resp, err
@@ -272,7 +272,7 @@ func (c *Client) sendUntilAnswered(ctx context.Context, r Request, wasUnclear *b
 	defer limit.stop() // the timeout does not cover reading the response's body
 	idem := ""
 	if r.Write {
-		idem = rand.Text()
+		idem = cmp.Or(r.Header["Idempotency-Key"], rand.Text())
 	}
 	p := pauses{c: c, began: time.Now(), next: minRetryPause, told: c.Waiting == nil}
 	var last error // the failure to report; an attempt that is cut off by the timeout does not overwrite it
@@ -380,6 +380,12 @@ func (r Request) shouldRetry(err error) (wait time.Duration, ok bool) {
 		return ae.retry, ae.isRetryable()
 	}
 	return 0, true
+}
+
+// IsOverQuota reports whether a node has refused a request for lack of storage. The paste APIs do so with status 403.
+func IsOverQuota(err error) bool {
+	e, responded := errors.AsType[*Error](err)
+	return responded && e.code == errcode.InsufficientStorage
 }
 
 // lacksRoomForResult reports whether a node has refused a request because the account's quota has no room to store the

@@ -16,7 +16,6 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cmd/internal/exitcode"
-	"ringbin/storage/errcode"
 )
 
 // Limits of the response to a [creation].
@@ -75,12 +74,7 @@ func (n creation) run(ctx context.Context) (created, error) {
 	if !supported {
 		return n.sendWithoutKey()
 	}
-
-	made, err := n.sendWithKey()
-	if e, responded := errors.AsType[*client.Error](err); responded && e.Code() == errcode.InsufficientStorage {
-		return n.sendWithoutKey() // the quota may allow the item, but no further stored result
-	}
-	return made, err
+	return n.sendWithKey()
 }
 
 // supportsKeys asks whether the cluster applies Idempotency-Key, which 1.4.0 and a cluster in an upgrade from it ignore.
@@ -114,15 +108,18 @@ func (n creation) sendWithoutKey() (created, error) {
 // sendWithKey also repeats the request if its response breaks off, which the client leaves to its caller.
 func (n creation) sendWithKey() (created, error) {
 	r := n.request
+	r.Write = true
 	r.Header = maps.Clone(r.Header)
 	r.Header["Idempotency-Key"] = uuid.NewString() // the form that anonymous clients need
 	for try := 1; ; try++ {
 		resp, err := n.send(r)
 		mayExist := try > 1 || client.Unclear(err) || errors.Is(err, client.ErrTimeout)
-		if err != nil && mayExist {
+		switch {
+		case err != nil && mayExist:
 			return created{}, n.warnOfItem(err)
-		}
-		if err != nil {
+		case client.IsOverQuota(err):
+			return n.sendWithoutKey() // the quota may allow the item, but no further stored result
+		case err != nil:
 			return created{}, err
 		}
 

@@ -58,6 +58,8 @@ func TestCreationRetriesOnlyWhereThatIsSafe(t *testing.T) {
 	}{
 		"broken responses":      {&unreliableNode{supportsKeys: true, faults: []string{"truncated", "lost"}}, 3, 3, false},
 		"no room for a result":  {&unreliableNode{supportsKeys: true, faults: []string{"full"}}, 2, 1, false},
+		"full after a loss":     {&unreliableNode{supportsKeys: true, faults: []string{"lost", "full"}}, 2, 2, true},
+		"full after a success":  {&unreliableNode{supportsKeys: true, faults: []string{"truncated", "full"}}, 2, 2, true},
 		"1.4.0":                 {&unreliableNode{}, 1, 0, false},
 		"1.4.0, lost response":  {&unreliableNode{faults: []string{"lost"}}, 1, 0, true},
 		"1.4.0, short response": {&unreliableNode{faults: []string{"truncated"}}, 1, 0, true},
