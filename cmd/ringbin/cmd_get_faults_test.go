@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -43,10 +44,10 @@ func TestDownloadsFinishOverBreakingLinks(t *testing.T) { //nolint:paralleltest 
 	link := newFaultyProxy(h)
 	link.on(".", cutAfter(9500, &breaks))
 	url, key := "--url="+link.url, h.user[1]
-	expectFile := func(path ...string) {
+	expectFile := func(names ...string) {
 		t.Helper()
-		if got, err := os.ReadFile(filepath.Join(path...)); err != nil || string(got) != content {
-			t.Errorf("%s has %d bytes: %v", path, len(got), err)
+		if got, err := os.ReadFile(filepath.Join(names...)); err != nil || string(got) != content {
+			t.Errorf("%s has %d bytes: %v", names, len(got), err)
 		}
 	}
 
@@ -71,7 +72,11 @@ func TestDownloadsFinishOverBreakingLinks(t *testing.T) { //nolint:paralleltest 
 	password := "--password-file=" + fileWith(t, "open sesame")
 	same(t, "a note", ringbin(t, "", "get", note(password), password, both, key), content)
 
-	code, _, message := failing("get", note("--burn"), "-o", filepath.Join(dir, "note"), both, key)
+	secret := note("--burn")
+	code, _, _ := failing("get", h.url+"/api/v1/raw.php?hash="+path.Base(secret), both, key)
+	same(t, "the exit code for the API's endpoint", code, exitcode.Usage)
+
+	code, _, message := failing("get", secret, "-o", filepath.Join(dir, "note"), both, key)
 	same(t, "the exit code for a burned note", code, exitcode.Unavailable)
 	expectParts(t, message, "the data received is saved in")
 }

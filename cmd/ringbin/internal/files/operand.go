@@ -133,6 +133,10 @@ func cutDecryptionKey(arg string) (link, key string) {
 	return arg[:at[0]], key
 }
 
+// noteEndpoint matches the paths at which PasteWizard's API returns a note. A request would burn the note, and the
+// response would then be dropped because it has no CID.
+var noteEndpoint = regexp.MustCompile(`/api/v1/(raw|paste)\.php$`)
+
 // resolveURL resolves an argument that is a URL. The result has a client for the host in that URL, which fails
 // over to the other configured nodes if that host is one of them.
 func resolveURL(o *cli.ClientOptions, link, key string) (operand, error) {
@@ -158,6 +162,9 @@ func resolveURL(o *cli.ClientOptions, link, key string) (operand, error) {
 		return t, err
 	}
 	u.Path = web.TrimPunctuation(u.Path) // as the node reads it
+	if noteEndpoint.MatchString(u.Path) {
+		return t, exitcode.Usagef("the URL is an endpoint of PasteWizard's API: pass the paste's link, which ends in /p/HASH")
+	}
 	if u.RawQuery != "" {
 		t.path += "?" + u.RawQuery
 	}
