@@ -121,6 +121,13 @@ func TestSimVerdict(t *testing.T) {
 			w.header["Idempotency-Key"] = "1"
 			twice(HashBin, "POST "+contentPath+"/extend", `{"days":30}`)(w)
 		}, `^$`},
+		"resumed upload": {func(w *watchedClient) {
+			w.header = map[string]string{"Tus-Resumable": "1.0.0", "Upload-Length": "100", "X-Retention-Days": "30"}
+			path := "/api/uploads/" + w.create("POST /api/uploads", "")
+			w.header = map[string]string{"Tus-Resumable": "1.0.0", "Upload-Offset": "0", "Content-Type": "application/offset+octet-stream"}
+			w.send(chaos.ResponseLost, "PATCH "+path, content)
+			w.send("", "HEAD "+path, "")
+		}, `^$`},
 		"no retry": {func(w *watchedClient) {
 			w.header["Idempotency-Key"] = "1"
 			w.send(chaos.RequestRefused, upload, content)

@@ -18,7 +18,7 @@ type Journal struct {
 
 	mu      sync.Mutex // protects the fields below
 	writes  []*write
-	byKey   map[[2]string]*write // by request and Idempotency-Key
+	byKey   map[[2]string]*write // by request and Idempotency-Key, or by the path of a resumable upload
 	created map[item]bool        // by any response of a node, whether or not the client has received it
 	removed map[string]bool      // the words of requests that may have deleted something
 }
@@ -47,7 +47,7 @@ func (j *Journal) watch(r *http.Request, node http.Handler, passes bool) (*http.
 		return r, node
 	}
 
-	attempted := j.recordAttempt(request, r.Header.Get("Idempotency-Key"))
+	attempted := j.recordAttempt(rt, r)
 	return r, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// The response is recorded before it is sent, so the journal is complete as soon as the client is done.
 		held := &heldResponse{ResponseWriter: w}
@@ -69,17 +69,21 @@ func (j *Journal) watch(r *http.Request, node http.Handler, passes bool) (*http.
 	})
 }
 
-func (j *Journal) recordAttempt(request, key string) *write {
+func (j *Journal) recordAttempt(rt route, r *http.Request) *write {
+	w := &write{request: describe(r), key: r.Header.Get("Idempotency-Key")}
+	if rt.resumes {
+		w = &write{request: r.URL.Path}
+	}
+	id := [2]string{w.request, w.key}
+
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if earlier := j.byKey[[2]string{request, key}]; earlier != nil {
+	if earlier := j.byKey[id]; earlier != nil {
 		return earlier
 	}
-
-	w := &write{request: request, key: key}
 	j.writes = append(j.writes, w)
-	if key != "" {
-		j.byKey[[2]string{request, key}] = w
+	if w.key != "" || rt.resumes {
+		j.byKey[id] = w
 	}
 	return w
 }

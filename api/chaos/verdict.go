@@ -194,7 +194,7 @@ func (c *check) findWrongCharges() []string {
 	for _, w := range c.writes {
 		paid := w.acknowledged.paid
 		acknowledged = append(acknowledged, paid)
-		if paid.Type == UploadPayment && paid.Cents == 0 { // an attempt without a response may have paid for this upload
+		if paid.Type == UploadPayment && paid.Cents == 0 { // it was resumable, or an attempt without a response has paid
 			unknown = append(unknown, paid)
 		}
 	}

@@ -19,12 +19,14 @@ type route struct {
 	creates transfer.Kind
 	updates transfer.Kind
 	pays    string // the type of the ledger entry
+	resumes bool   // all requests for one path belong to one resumable upload
 }
 
 // routes are the writes that the journal records.
 var routes = []route{
 	{request: regexp.MustCompile(`^POST /api/content$`), pays: UploadPayment},
 	{request: regexp.MustCompile(`^POST /api/content/[^/]+/extend$`), pays: Extension},
+	{request: regexp.MustCompile(`^(PATCH|POST|GET|HEAD) /api/uploads/[^/]+$`), pays: UploadPayment, resumes: true},
 	{request: regexp.MustCompile(`^(POST /(p|upload|documents)?|PUT /[^/]*)$`), creates: transfer.Paste},
 	{request: regexp.MustCompile(`^POST /(u|url|shorten)$`), creates: transfer.Link},
 	{request: regexp.MustCompile(`^POST /api/v1/paste_create\.php$`), creates: transfer.Note},
@@ -76,7 +78,10 @@ func (rt route) parseEffect(header http.Header, body []byte) effect {
 		id, _, _ = strings.Cut(path.Base(string(bytes.TrimSpace(body))), ".")
 	}
 
-	switch {
+	switch finished := header.Get("X-Content-Hash"); {
+	case rt.resumes && finished != "": // tus clients never learn the cost
+		return effect{paid: Charge{Type: rt.pays, CID: finished}}
+	case rt.resumes:
 	case rt.pays != "" && fields.CID != storage.CID{}:
 		return effect{paid: Charge{Type: rt.pays, CID: fields.CID.String(), Cents: fields.Cents}}
 	case rt.creates != "" && id != "":
