@@ -350,7 +350,7 @@ func errorsPage(t *testing.T) string {
 	texts := hashbin.ErrorTexts()
 	unlisted := maps.Clone(texts) // a code can have several statuses
 	var b strings.Builder
-	b.WriteString("# Error codes\n\nThis page is generated from the source. HashBin and the admin API return errors as a JSON object with a stable `code`, an `error` message that may change, and `details`. The other APIs use the error formats of the services that they implement. [Guarantees](guarantees.md#retries) explains what to retry.\n\n| status | code | meaning |\n|---|---|---|\n")
+	b.WriteString("# Error codes\n\nThis page is generated from the source. HashBin and the admin API return errors as a JSON object with a stable `code`, an `error` message that may change, and `details`. [Write a client](../use/clients.md#retries) explains what to retry, and has the other APIs' formats.\n\n| status | code | meaning |\n|---|---|---|\n")
 	for _, status := range slices.Sorted(maps.Keys(codes)) {
 		slices.Sort(codes[status])
 		for _, code := range slices.Compact(codes[status]) {

@@ -7,6 +7,11 @@ var before = map[string]string{
     $ OLD=$(ringbin key create --account $ACCOUNT --name laptop)
     $ ringbin key create --name ci --key "$OLD"
 `,
+	clientsPage: `
+    $ curl -sS -X POST -H "X-Master-Key: $KEY" -H 'X-Collection-Name: scores' http://127.0.0.1:8080/v3/c
+    {"record":"01a224d25f32662779422400", ...}
+    $ COLLECTION=01a224d25f32662779422400
+`,
 	"docs/operate/takedowns.md": `
     $ curl -sS -H "Authorization: Bearer $P69" -d url=https://evil.example/login http://127.0.0.1:8080/u
     {"success":true,"data":{"id":"fp7CSh", ...}, ...}

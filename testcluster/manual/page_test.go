@@ -131,7 +131,7 @@ func dedent(lines []string) string {
 // language hold figures and drawings.
 func (b block) steps() []step {
 	switch {
-	case b.fenced && slices.Contains([]string{"", "go", "ini", "json", "nginx", "python", "yaml"}, b.language):
+	case b.fenced && slices.Contains([]string{"", "caddyfile", "go", "ini", "js", "json", "nginx", "python", "yaml"}, b.language):
 		return nil
 	case b.language == "toml":
 		check := "cat >shown.toml <<'EOF'\n" + b.text + "\nEOF\nringbin version --config shown.toml"
