@@ -30,6 +30,17 @@ const postFromPage = `async (url, keyHeader, key, size, credentials) => {
 	}
 }`
 
+// tusFromPage is a function that uploads 100 bytes with tus, and describes what the page can see.
+const tusFromPage = `async (base, key) => {
+	const headers = {"X-API-Key": key, "Tus-Resumable": "1.0.0"};
+	const options = await fetch(base + "/api/uploads", {method: "OPTIONS"});
+	const begun = await fetch(base + "/api/uploads", {method: "POST", headers: {...headers, "Upload-Length": "100", "X-Retention-Days": "30"}});
+	const sent = await fetch(base + begun.headers.get("Location"), {
+		method: "PATCH", body: "x".repeat(100), headers: {...headers, "Upload-Offset": "0", "Content-Type": "application/offset+octet-stream"},
+	});
+	return [options.headers.get("Tus-Version"), begun.status, sent.headers.get("Upload-Offset"), sent.headers.has("X-Content-Hash")].join(" ");
+}`
+
 func TestAPIsFromAnotherOriginInBrowser(t *testing.T) {
 	t.Parallel()
 	testenv.Long(t)
@@ -52,15 +63,18 @@ func TestAPIsFromAnotherOriginInBrowser(t *testing.T) {
 	}
 	paths := map[string]string{"hashbin": "/api/content", "paste69": "/p", "jsonbin": "/v3/b", "pastewizard": "/api/v1/paste_create.php"}
 	months := 1 // only HashBin reads it
-	post := func(api, key string, size int, credentials string) string {
+	evaluate := func(call string) string {
 		t.Helper()
-		url := fmt.Sprintf("%s%s?retention_months=%d", b.base, paths[api], months)
-		call := fmt.Sprintf("(%s)(%q, %q, %q, %d, %q)", postFromPage, url, b.headers[api][0], key, size, credentials)
 		saw, err := chromedp.Run(ctx, chromedp.Evaluate[string](call, chromedp.EvalAwaitPromise))
 		if err != nil {
 			t.Fatal(err)
 		}
 		return saw
+	}
+	post := func(api, key string, size int, credentials string) string {
+		t.Helper()
+		url := fmt.Sprintf("%s%s?retention_months=%d", b.base, paths[api], months)
+		return evaluate(fmt.Sprintf("(%s)(%q, %q, %q, %d, %q)", postFromPage, url, b.headers[api][0], key, size, credentials))
 	}
 	expect := func(api, what, got, want string) {
 		t.Helper()
@@ -79,6 +93,7 @@ func TestAPIsFromAnotherOriginInBrowser(t *testing.T) {
 		expect(api, "with cookies", post(api, key, 1, "include"), "blocked")
 		expect(api, "too large", post(api, key, 4096, "omit"), "413 from-page false")
 	}
+	expect("hashbin", "tus", evaluate(fmt.Sprintf("(%s)(%q, %q)", tusFromPage, b.base, b.headers["hashbin"][1])), "1.0.0 201 100 true")
 
 	// The new URLs need new preflights, which are above the limit too.
 	months++

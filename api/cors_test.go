@@ -109,7 +109,7 @@ func TestAPIsShareCORSLists(t *testing.T) {
 func TestPlainOptionsReachesTheAPI(t *testing.T) {
 	t.Parallel()
 	_, public := openWithSettings(t, `{"cors_origins":["`+appOrigin+`"]}`)
-	for path, header := range map[string]string{"/api/content": "Allow", "/p": "Idempotency-Supported", "/v3/b": "Idempotency-Supported"} {
+	for path, header := range map[string]string{"/api/uploads": "Tus-Version", "/p": "Idempotency-Supported", "/v3/b": "Idempotency-Supported"} {
 		a := request(t, http.MethodOptions, public+path, "", "Origin", appOrigin)
 		if a.status != http.StatusNoContent || a.header.Get(header) == "" || a.header.Get("Access-Control-Allow-Origin") == "" {
 			t.Errorf("%s: %d %v", path, a.status, a.header)
