@@ -1949,7 +1949,7 @@ components:
       description: "Content-Type is not application/offset+octet-stream"
       content:
         application/json:
-          schema: {$ref: '#/components/schemas/ErrorBadRequest'}
+          schema: {$ref: '#/components/schemas/ErrorWrongMediaType'}
     RangeNotSatisfiable:
       description: "The requested range is outside the content"
       headers:
@@ -2066,6 +2066,15 @@ components:
           required: [max_bytes]
           properties:
             max_bytes: {type: integer, format: int64}
+    ErrorWrongMediaType:
+      type: object
+      required: [error, code, details]
+      additionalProperties: false
+      properties:
+        error: {type: string, minLength: 1, description: "A human-readable message"}
+        code: {type: string, enum: [invalid_header]}
+        details:
+          type: object
     ErrorRangeNotSatisfiable:
       type: object
       required: [error, code, details]
