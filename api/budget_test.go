@@ -331,6 +331,9 @@ func (b *budgetDesk) measure(route budgetRoute, s shape, size int64, times int) 
 	if route.copies {
 		r.Header.Set("X-Amz-Copy-Source", "/photos/missing")
 	}
+	if route.Pattern == "/api/uploads/:id" && route.limit.Bytes() > 0 {
+		b.makeChunkOfNewUpload(r)
+	}
 	if route.api == "s3" && route.String() != "s3 POST /:bucket" {
 		r = signer.SignV4(*r, b.s3Key["id"], b.s3Key["key"], "", s3.Region)
 	}
@@ -349,6 +352,16 @@ func (b *budgetDesk) measure(route budgetRoute, s shape, size int64, times int) 
 	c.route = route.String()
 	b.costs = append(b.costs, c)
 	return c
+}
+
+// makeChunkOfNewUpload begins a resumable upload of the largest size, and turns r into its first chunk.
+func (b *budgetDesk) makeChunkOfNewUpload(r *http.Request) {
+	id := b.store("hashbin", "POST /api/uploads", "", "Tus-Resumable", "1.0.0", "Upload-Length", strconv.Itoa(contentMax), "X-Retention-Days", "30")
+	r.URL.Path = "/api/uploads/" + id
+	r.Header.Set("Tus-Resumable", "1.0.0")
+	r.Header.Set("Upload-Offset", "0")
+	r.Header.Set("Content-Type", "application/offset+octet-stream")
+	r.Header.Set("X-Http-Method-Override", http.MethodPatch)
 }
 
 // wantWithinBudget checks the cost of a request against the limits that apply to all routes.
