@@ -184,3 +184,41 @@ func TestPiecesAreRepairedButNotBackedUp(t *testing.T) {
 	copied, _ := w.f.Blobs(nil, 10, w.now)
 	equal(t, "blobs that backups copy", len(copied), 0)
 }
+
+// The parts of an S3 upload are stored like pieces, but an object can rest on them.
+func TestPartsAreNoPieces(t *testing.T) {
+	t.Parallel()
+	w := newResumingWorld(t, SettingsPatch{})
+	w.mustAs(asAnn, BeginUpload{ID: "s3", Bucket: "one", Key: "k"})
+	w.mustAs(asAnn, w.part("s3", 1, 500))
+	copied, _ := w.f.Blobs(nil, 10, w.now)
+	equal(t, "blobs that backups copy", len(copied), 1)
+
+	w.mustAs(asAnn, DropParts{Upload: "s3", Numbers: []int64{1}})
+	due, _ := w.f.CIDsDueForErasure(w.f.Times().Running, 10)
+	equal(t, "erasable blobs", len(due), 0)
+	w.sound(t)
+}
+
+func TestRefusedFinishKeepsThePieces(t *testing.T) {
+	t.Parallel()
+	w := newResumingWorld(t, SettingsPatch{})
+	before := w.account("ann")
+	unconfirmed := w.finishing("u", resumed)
+	unconfirmed.Receipts = nil
+	w.refused(asAnn, unconfirmed, storage.KindUnavailable, errcode.NotEnoughReplicas)
+	equal(t, "paid usage", w.account("ann").Paid, before.Paid)
+	equal(t, "free usage", w.account("ann").Free, before.Free)
+	w.sound(t)
+}
+
+func TestNewEpochEndsPartlySweptResumable(t *testing.T) {
+	t.Parallel()
+	w := newResumingWorld(t, SettingsPatch{})
+	w.wait(8 * dayMillis)
+	w.must(Sweep{Limit: 1})
+	w.must(NewEpoch{Node: testNode("n2", 1), Ring: testRing(9, 1, "n2"), Former: "old"})
+	w.mustHaveReleasedPieces(t, 0)
+	w.sweepAll()
+	equal(t, "free usage", w.account("ann").Free, Usage{})
+}

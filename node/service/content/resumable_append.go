@@ -232,7 +232,7 @@ func (a *appender) receivePiece(ctx context.Context, body io.Reader, from, wante
 	}
 
 	size := meta.PieceHeaderBytes + from - p.start + wanted
-	blob := io.MultiReader(bytes.NewReader(pieceHeader(a.upload.ID, p.start)), content)
+	blob := io.MultiReader(bytes.NewReader(newPieceHeader()), content)
 	if p.Received, err = a.s.Receive(ctx, blob, size, size, 0); err != nil {
 		return nil, err
 	}

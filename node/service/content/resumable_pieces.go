@@ -2,11 +2,10 @@ package content
 
 import (
 	"context"
-	"crypto/sha512"
 	"errors"
-	"fmt"
 	"io"
 
+	"ringbin/node/internal/ids"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
@@ -23,11 +22,9 @@ func pieceBytesMin(length int64) int64 { return length/meta.PartsMax + 1 }
 // pieceBytes returns how many bytes of a chunk form a piece.
 func pieceBytes(length int64) int64 { return max(pieceBytesUsual, pieceBytesMin(length)) }
 
-// pieceHeader returns the [meta.PieceHeaderBytes] that precede the content of a piece. No reader interprets them.
-func pieceHeader(upload string, start int64) []byte {
-	sum := sha512.Sum512(fmt.Appendf(nil, "%s.%d", upload, start))
-	return sum[:meta.PieceHeaderBytes]
-}
+// newPieceHeader returns the [meta.PieceHeaderBytes] that precede the content of a piece. No reader interprets them. They
+// are random, because a client that could predict them could make a piece share its blob with other content.
+func newPieceHeader() []byte { return []byte(ids.Random(meta.PieceHeaderBytes)) }
 
 // piece is a range of a resumable upload in this node's spool, after its header.
 type piece struct {
