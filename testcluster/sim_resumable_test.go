@@ -74,10 +74,15 @@ type resumingRig struct {
 
 func simulateResuming(t *testing.T, size int, run func(r *resumingRig)) {
 	t.Helper()
+	simulateResumingWith(t, testcluster.Options{}, size, run)
+}
+
+func simulateResumingWith(t *testing.T, o testcluster.Options, size int, run func(r *resumingRig)) {
+	t.Helper()
 	testenv.Long(t)
 	testcluster.Simulate(t, simSeed(t), func(t *testing.T) {
 		t.Helper()
-		r := &resumingRig{Cluster: testcluster.Start(t, 3, testcluster.Options{}), t: t, data: content(1, size)}
+		r := &resumingRig{Cluster: testcluster.Start(t, 3, o), t: t, data: content(1, size)}
 		r.cid = storage.SumCID(r.data)
 		_, r.key = r.Account(simOpening)
 		r.ForgetAccount(r.key)

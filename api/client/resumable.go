@@ -28,6 +28,9 @@ const (
 // needs less quota and disk space, and its error is the one to report.
 var errNotResumable = errors.New("the server does not take a resumable upload")
 
+// errNoSpaceForPieces is errNotResumable after a lack of quota or disk space, which the upload's own pieces may have caused.
+var errNoSpaceForPieces = fmt.Errorf("%w: it lacks the space", errNotResumable)
+
 // resumableUpload is the server's description of an upload.
 type resumableUpload struct {
 	ID           string    `json:"id"`
@@ -212,19 +215,22 @@ func (r *resumption) prepareRetry(ctx context.Context, err error) error {
 		// The earlier call may have sent other bytes, or begun at another price.
 		r.known = resumableUpload{}
 		return nil
-	case e.rulesOutChunks():
-		return r.abort(ctx, err)
+	case e.code == errcode.InsufficientStorage:
+		// Kept pieces would fill the quota for days, and those of two uploads could keep both from finishing.
+		return r.abort(ctx, err, errNoSpaceForPieces)
+	case e.isRefusalOfMethod():
+		return r.abort(ctx, err, errNotResumable)
 	}
 	return err
 }
 
-// abort deletes the upload and returns errNotResumable. If the upload may still be finished, it returns `cause` instead.
-func (r *resumption) abort(ctx context.Context, cause error) error {
+// abort deletes the upload and returns `aborted`. If the upload may still be finished, it returns `cause` instead.
+func (r *resumption) abort(ctx context.Context, cause, aborted error) error {
 	err := r.attempt(ctx, Request{Method: http.MethodDelete, Path: r.path()}, nil)
 	if err != nil && r.known.Offset > 0 {
 		return cause
 	}
-	return errNotResumable
+	return aborted
 }
 
 // isTransient reports whether a resumable upload can continue after the response, perhaps at another offset.
@@ -239,12 +245,9 @@ func (e *Error) hasEndedUpload() bool {
 	return slices.Contains([]string{errcode.NotFound, errcode.HashMismatch, errcode.MaxCostExceeded}, e.code)
 }
 
-// rulesOutChunks reports whether a proxy refuses the method, or the disks lack the space for the pieces and the content.
-func (e *Error) rulesOutChunks() bool {
-	if e.code == "" {
-		return slices.Contains([]int{http.StatusForbidden, http.StatusMethodNotAllowed, http.StatusNotImplemented}, e.Status)
-	}
-	return e.code == errcode.InsufficientStorage && e.Detail("reason") == nil
+// isRefusalOfMethod reports whether the response is that of a proxy which does not pass PATCH.
+func (e *Error) isRefusalOfMethod() bool {
+	return e.code == "" && slices.Contains([]int{http.StatusForbidden, http.StatusMethodNotAllowed, http.StatusNotImplemented}, e.Status)
 }
 
 // pause moves to the next node, and waits once all have failed. It returns an error if the time is up.

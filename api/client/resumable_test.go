@@ -32,6 +32,7 @@ func TestPutThroughObstacles(t *testing.T) {
 		}
 	}
 
+	var areErased atomic.Bool
 	for i, c := range []struct {
 		name       string
 		intercept  func(http.ResponseWriter, *http.Request) (done bool)
@@ -41,6 +42,16 @@ func TestPutThroughObstacles(t *testing.T) {
 		{"an unfinished upgrade", refuse(http.MethodGet, "/api/uploads", http.StatusServiceUnavailable, `{"error":"x","code":"upgrade_unfinished"}`), true},
 		{"a proxy without PATCH", refuse(http.MethodPatch, "", http.StatusMethodNotAllowed, "<html>"), true},
 		{"no space for pieces", refuse(http.MethodPatch, "", http.StatusInsufficientStorage, `{"error":"x","code":"insufficient_storage"}`), true},
+		{"pieces that are not erased yet", func(w http.ResponseWriter, r *http.Request) bool {
+			isWhole := r.URL.Path == "/api/content" && r.ContentLength > 0
+			if r.Method != http.MethodPatch && (!isWhole || areErased.Swap(true)) {
+				return false
+			}
+			w.Header().Set("Retry-After", "120")
+			w.Header().Set("X-Outcome", "none")
+			http.Error(w, `{"error":"x","code":"insufficient_storage","details":{"outcome":"none"}}`, http.StatusInsufficientStorage)
+			return true
+		}, true},
 		{"a buffering proxy behind a breaking link", func(_ http.ResponseWriter, r *http.Request) bool {
 			if r.ContentLength > 5<<20 {
 				_, _ = io.CopyN(io.Discard, r.Body, 5<<20)

@@ -26,6 +26,12 @@ const (
 	resumableFrom = 16 << 20
 )
 
+// The leader looks for content to erase every 5 seconds, and the nodes then need some time to free its space.
+const (
+	piecesErasedWithin = 20 * time.Second
+	piecesErasedPoll   = 2 * time.Second
+)
+
 // Upload is content to store through HashBin.
 type Upload struct {
 	CID          storage.CID
@@ -65,14 +71,45 @@ func (c *Client) Reuse(ctx context.Context, u Upload) (result Uploaded, reused b
 
 // Send uploads content, and the account is charged once. A large upload continues where it broke, on any node, and also
 // continues an unfinished upload of an earlier process.
-func (c *Client) Send(ctx context.Context, u Upload) (result Uploaded, err error) {
-	if u.CID.Size() >= resumableFrom {
-		result, err = c.sendResumably(ctx, u)
-		if !errors.Is(err, errNotResumable) {
-			return result, err
-		}
+func (c *Client) Send(ctx context.Context, u Upload) (Uploaded, error) {
+	if u.CID.Size() < resumableFrom {
+		return c.sendWhole(ctx, u)
 	}
 
+	result, err := c.sendResumably(ctx, u)
+	switch {
+	case errors.Is(err, errNoSpaceForPieces):
+		return c.sendWholeAfterErasure(ctx, u)
+	case errors.Is(err, errNotResumable):
+		return c.sendWhole(ctx, u)
+	}
+	return result, err
+}
+
+// sendWholeAfterErasure repeats sendWhole while released pieces may still take the space that it needs.
+func (c *Client) sendWholeAfterErasure(ctx context.Context, u Upload) (Uploaded, error) {
+	deadline := time.Now().Add(min(piecesErasedWithin, c.Timeout))
+	for {
+		result, err := c.sendWhole(ctx, u)
+		if !mayFitLater(err) || time.Now().After(deadline) {
+			return result, err
+		}
+		select {
+		case <-ctx.Done():
+			return result, context.Cause(ctx)
+		case <-time.After(piecesErasedPoll):
+		}
+	}
+}
+
+// mayFitLater reports whether an upload was refused for lack of space, but not for a full quota, which has no Retry-After.
+func mayFitLater(err error) bool {
+	e, responded := errors.AsType[*Error](err)
+	return responded && e.code == errcode.InsufficientStorage && e.retry > 0 && !Unclear(err)
+}
+
+// sendWhole uploads content in a single request.
+func (c *Client) sendWhole(ctx context.Context, u Upload) (result Uploaded, err error) {
 	r := Request{Method: http.MethodPost, Path: withQuery("/api/content", u.query()), Header: u.header(), Write: true, Body: u.body(0, u.CID.Size())}
 	r.Header["Content-Type"] = "application/octet-stream"
 	if u.CID.Size() >= ExpectFrom {

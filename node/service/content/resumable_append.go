@@ -2,6 +2,7 @@ package content
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -385,15 +386,19 @@ func startEarlyCopy(ctx context.Context, in *Incoming) *earlyCopy {
 	r, w := io.Pipe()
 	e := &earlyCopy{in: in, body: w}
 	e.sending.Go(func() error {
-		defer r.CloseWithError(errCopyStopped)
-		return in.Read(ctx, r)
+		err := in.Read(ctx, r)
+		r.CloseWithError(cmp.Or(err, errCopyStopped))
+		return err
 	})
 	return e
 }
 
-// Write implements io.Writer. It never fails, because the pieces can replace a failed copy.
+// Write implements io.Writer. The pieces can replace a failed copy, so it fails only if the owners lack the space for the
+// content. Further pieces would then fill their disks in vain.
 func (e *earlyCopy) Write(p []byte) (int, error) {
-	_, _ = e.body.Write(p) // wait returns the cause
+	if _, err := e.body.Write(p); storage.KindOf(err) == storage.KindFull {
+		return len(p), err
+	}
 	return len(p), nil
 }
 
