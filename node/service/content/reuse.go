@@ -28,14 +28,12 @@ func (s *Service) Reuse(ctx context.Context, c accounts.Caller, u Upload) (r met
 	}
 
 	cid := *u.CID
-	own, isLive, err := state.LookUp(ctx, s.state, func() (meta.Reference, bool, error) {
+	// A deleted upload leaves its copies for a while, so outdated metadata would bring it back.
+	own, err := state.LookUpLatest(ctx, s.state, bodyNeededError(), func() (meta.Reference, bool, error) {
 		return s.state.Applied.Reference(c.Account, cid, s.state.Now())
 	})
 	if err != nil {
 		return r, false, err
-	}
-	if !isLive {
-		return r, false, bodyNeededError()
 	}
 
 	receipts, err := s.confirmAsUploaded(ctx, cid)
