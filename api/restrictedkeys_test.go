@@ -147,6 +147,8 @@ func TestRestrictedKeysWaitForTheUpgrade(t *testing.T) {
 	}
 	body := `{"bins":{"create":true,"read":true,"update":true,"delete":true},"collectionId":"` + collection + `"}`
 	d.askAPI("POST /v3/a", body, d.masterHeader("X-Key-Name", "k"), http.StatusBadRequest, "upgraded")
+
+	d.openTab("/dashboard/keys", d.login("hashbin")).shows(http.StatusOK, "Permissions for bins", "!Limit to one collection")
 }
 
 func TestRestrictedKeysOnPages(t *testing.T) {
@@ -156,7 +158,7 @@ func TestRestrictedKeysOnPages(t *testing.T) {
 	cookie := d.login("hashbin")
 	d.openTab("/dashboard/bins", cookie).shows(http.StatusOK, collection)
 
-	form := d.openTab("/dashboard/keys", cookie)
+	form := d.openTab("/dashboard/keys", cookie).shows(http.StatusOK, "Limit to one collection")
 	form.press("Create key", "name", "wide", "api", "jsonbin", "collection", collection).shows(http.StatusBadRequest, "A collection applies only")
 	form.press("Create key", "name", "ci", "api", meta.APIUpload).shows(http.StatusOK, "upload only")
 	form.press("Create key", "name", "web", "api", "access", "collection", collection).shows(http.StatusOK, "only the collection "+collection)

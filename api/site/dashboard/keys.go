@@ -62,6 +62,10 @@ type keysPage struct {
 	Manages          bool // the visitor may manage the account's keys
 	Choices          []keyChoice
 	API              string // the API of the key in NewSecret, and the choice that is preselected
+
+	// OffersCollection is false during an upgrade. The form may then reach a node of 1.4.0, which would ignore the
+	// collection and create a key for all bins.
+	OffersCollection bool
 }
 
 // SelectedKind returns the kind of key that is preselected in the form for new keys.
@@ -111,6 +115,7 @@ func (k keyRow) Purpose() string { return describeKey(k.Credential) }
 
 func (d *Dashboard) showKeys(v *forms.Visit) error {
 	page := keysPage{Manages: v.Caller.ManagesKeys(v.Caller.Account), API: v.Field("api"), Choices: slices.Clone(keyChoices)}
+	page.OffersCollection = d.s.Accounts.AllowsRestrictedKeys()
 	if v.Visitor.BucketsFirst {
 		slices.Reverse(page.Choices[:2])
 	}

@@ -15,6 +15,9 @@ import (
 // whereas it would ignore the collection of [APIJSONBinAccess] and create a key for all bins.
 const APIJSONBinCollection = "jsonbin-collection"
 
+// AllowsRestrictedKeys reports whether all members know restricted keys.
+func (s *Service) AllowsRestrictedKeys() bool { return s.state.Applied.Level() >= meta.Level8 }
+
 // IsRestricted reports whether the caller has an upload-only key, or an access key for one collection.
 func (c Caller) IsRestricted() bool { return c.uploadsOnly || c.collection != "" }
 
