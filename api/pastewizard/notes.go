@@ -162,13 +162,16 @@ func (c *call) editPaste() error {
 	if e.Content != nil {
 		content = *e.Content
 	}
-	_, err := c.once(content, func() error {
+	first, err := c.once(content, func() error {
 		if err := c.rejectBurnOnEdit(hash); err != nil {
 			return err
 		}
 		_, err := c.service().Notes.EditNote(c.r.Context(), c.caller, hash, e)
 		return err
 	})
+	if first != nil { // an administrator may have lost the role since
+		err = c.service().Notes.CheckManaged(c.r.Context(), c.caller, hash)
+	}
 	return c.respond(pasteEdited{true, hash, c.noteURL(hash)}, err)
 }
 

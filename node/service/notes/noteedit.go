@@ -25,6 +25,12 @@ func (s *Service) findManagedNote(ctx context.Context, op string, c accounts.Cal
 	return n, err
 }
 
+// CheckManaged returns an error unless the note exists and the caller may change it.
+func (s *Service) CheckManaged(ctx context.Context, c accounts.Caller, hash string) error {
+	_, err := s.findManagedNote(ctx, "notes.CheckManaged", c, hash)
+	return err
+}
+
 // OpenForEditing returns a note of the caller's account with its content, and counts no view. It refuses a
 // burn-after-read note with KindConflict, because only the reader who burns it may get its content.
 func (s *Service) OpenForEditing(ctx context.Context, c accounts.Caller, hash string) (*NoteView, error) {
