@@ -192,3 +192,16 @@ func TestRefusalsAreReadableFromOtherOrigins(t *testing.T) {
 		}
 	}
 }
+
+func TestNoOtherOriginReadsAUsersPage(t *testing.T) {
+	t.Parallel()
+	d := newDesk(t)
+	cookie := d.login("hashbin")
+	for _, path := range []string{"/", "/docs", "/dashboard"} {
+		page := d.get(path, cookie)
+		d.wantText(page, "$12.48")
+		if origin := page.header.Get("Access-Control-Allow-Origin"); origin != "" {
+			t.Errorf("%s shows the balance to the origin %s", path, origin)
+		}
+	}
+}

@@ -207,6 +207,9 @@ func (p *Pages) Show(w http.ResponseWriter, r *http.Request, page Page) error {
 	}
 	h.Set("Content-Security-Policy", policy+", "+styleSheetPolicy(page.Site))
 	h.Set("Cache-Control", cacheControl(page))
+	if page.Visitor.Name != "" { // a script of another origin, which sends no cookie, could read it from the browser's cache
+		h.Del("Access-Control-Allow-Origin")
+	}
 	h.Add("Vary", "Accept") // other clients get JSON or bytes from the same URL
 	if page.Index {
 		h.Del("X-Robots-Tag")
