@@ -6,6 +6,8 @@ import (
 
 	"ringbin/api/internal/retries"
 	"ringbin/node/service/state"
+	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -26,7 +28,12 @@ func (c *call) once(content []byte, write func() error) (*state.Replay, error) {
 			fields = append(fields, name, value)
 		}
 	}
-	return retries.Once(c.s, c.w, c.r, state.Request{Fields: fields, Content: content}, write)
+
+	first, err := retries.Once(c.s, c.w, c.r, state.Request{Fields: fields, Content: content}, write)
+	if storage.CodeOf(err) == errcode.AuthRevoked {
+		return nil, c.caller.KeyError(err)
+	}
+	return first, err
 }
 
 // acceptIdempotencyKey adds the header to the request's context. A key without a right to a public bin is no credential.

@@ -36,6 +36,7 @@ var errReplayed = errors.New("an earlier request with this Idempotency-Key was c
 // retry is the Idempotency-Key of one request, whose goroutine owns it.
 type retry struct {
 	scope          string
+	keyID          string   // of the client's API key, if any
 	name           [32]byte // of the record
 	fingerprintKey []byte
 	aead           cipher.AEAD
@@ -76,7 +77,7 @@ func WithIdempotencyKey(ctx context.Context, a Actor, credential, key string) (c
 		return nil, storage.E(op, storage.KindInternal, err)
 	}
 
-	r := &retry{scope: a.Scope(), name: [size]byte(keys), fingerprintKey: keys[size : 2*size], aead: aead}
+	r := &retry{scope: a.Scope(), keyID: a.Actor().Key, name: [size]byte(keys), fingerprintKey: keys[size : 2*size], aead: aead}
 	return context.WithValue(ctx, retryKey{}, r), nil
 }
 
@@ -181,6 +182,9 @@ func (s *State) findReplay(r *retry) (*Replay, error) {
 	if err != nil || !found {
 		return nil, err
 	}
+	if err := s.checkNotRevoked(r.keyID); err != nil {
+		return nil, err
+	}
 	if !hmac.Equal(stored.Fingerprint, r.fingerprint) {
 		return nil, &storage.Error{
 			Op: op, Kind: storage.KindMismatch, Code: errcode.IdempotencyConflict,
@@ -197,6 +201,19 @@ func (s *State) findReplay(r *retry) (*Replay, error) {
 		return nil, storage.E(op, storage.KindCorrupt, err)
 	}
 	return first, nil
+}
+
+// checkNotRevoked stands in for Apply, which a replay does not pass. The node may have authenticated the request before
+// it learnt of the revocation.
+func (s *State) checkNotRevoked(keyID string) error {
+	if keyID == "" {
+		return nil
+	}
+	k, found, err := s.Applied.Key(keyID)
+	if err != nil || found && k.Revoked == 0 {
+		return err
+	}
+	return &storage.Error{Op: "state.checkNotRevoked", Kind: storage.KindUnauthenticated, Code: errcode.AuthRevoked}
 }
 
 // appliesTo reports whether a command is the write that [State.Once] is running. r may be nil.

@@ -73,6 +73,29 @@ func TestLoserOfARaceGetsTheWinnersResult(t *testing.T) {
 	statetest.ExpectCode(t, "other content", statetest.ErrorOf(r.paste("", someUUID, "b", "another1", nil)), "idempotency_conflict")
 }
 
+func TestRevokedKeyGetsNoReplay(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, meta.Level8)
+	statetest.MustRun(t, r.State, meta.CreateAccount{ID: "a", Email: "a@example.com", Name: "A"})
+	statetest.MustRun(t, r.State, meta.CreateKey{ID: "k", Account: "a", API: accounts.APIPaste69, Name: "k"})
+
+	ann := accounts.Caller{Account: "a", Key: "k"} // as a node that lags still authenticates her
+	ctx, err := state.WithIdempotencyKey(t.Context(), ann, "ann's key", "1")
+	if err != nil {
+		t.Fatal(err)
+	}
+	paste := func() error {
+		return statetest.ErrorOf(r.Once(ctx, state.Request{}, func() error {
+			return r.RunCommandFor(ctx, ann, meta.CreatePaste{ID: "paste001", Account: "a", CID: storage.SumCID([]byte("x")), Created: r.Now()})
+		}))
+	}
+	statetest.ExpectCode(t, "the first request", paste(), "")
+	statetest.ExpectCode(t, "its retry", paste(), "")
+
+	statetest.MustRun(t, r.State, meta.RevokeKey{Account: "a", ID: "k"})
+	statetest.ExpectCode(t, "a retry with the revoked key", paste(), "auth_revoked")
+}
+
 func TestAnonymousKeyMustBeRandom(t *testing.T) {
 	t.Parallel()
 	for key, want := range map[string]string{
