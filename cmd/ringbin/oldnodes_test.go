@@ -43,6 +43,8 @@ func TestOldNodesGetNoUnknownOptions(t *testing.T) {
 		var writes atomic.Int32
 		node := serverOf(t, func(w http.ResponseWriter, r *http.Request) {
 			switch {
+			case r.Method == http.MethodOptions:
+				w.WriteHeader(http.StatusNoContent)
 			case r.Method != http.MethodGet:
 				writes.Add(1)
 				_, _ = io.WriteString(w, "{}")
