@@ -1087,6 +1087,7 @@ paths:
         - $ref: '#/components/parameters/uploadRetentionDays'
         - $ref: '#/components/parameters/costMaxQuery'
         - $ref: '#/components/parameters/filename'
+        - $ref: '#/components/parameters/idempotencyKey'
       responses:
         "201":
           description: The upload has begun
@@ -1095,6 +1096,7 @@ paths:
             Upload-Offset: {$ref: '#/components/headers/Upload-Offset'}
             Upload-Expires: {$ref: '#/components/headers/Upload-Expires'}
             X-Content-Hash: {$ref: '#/components/headers/X-Content-Hash'}
+            Idempotency-Replayed: {$ref: '#/components/headers/Idempotency-Replayed'}
           content:
             application/json:
               schema: {$ref: '#/components/schemas/ResumableUpload'}
@@ -1112,6 +1114,8 @@ paths:
           $ref: '#/components/responses/PreconditionFailed'
         "413":
           $ref: '#/components/responses/TooLarge'
+        "422":
+          $ref: '#/components/responses/Mismatch'
         "429":
           $ref: '#/components/responses/RateLimited'
         "500":

@@ -92,10 +92,16 @@ func (d *dialect) beginResumable(w http.ResponseWriter, r *http.Request, _ httpr
 	if err != nil {
 		return err
 	}
-	u, err := d.s.Content.Resumables().Begin(r.Context(), c, terms)
+	idem, err := rest.ParseIdempotency(r, "")
 	if err != nil {
 		return err
 	}
+
+	u, replayed, err := d.s.Content.Resumables().Begin(r.Context(), c, terms, idem)
+	if err != nil {
+		return err
+	}
+	rest.MarkReplayed(w, replayed)
 	w.Header().Set("Location", uploadsPath+"/"+u.ID) // without a host, because it is valid on every node
 	setProgress(w.Header(), u)
 	return rest.RespondJSON(w, http.StatusCreated, renderResumable(u))

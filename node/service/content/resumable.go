@@ -13,6 +13,7 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
+	"ringbin/storage/table"
 )
 
 const (
@@ -53,41 +54,62 @@ func mayResume(c accounts.Caller, u meta.Upload, now int64) bool {
 }
 
 // Begin checks the size, the price and the quota of an upload, and records it. An empty one is finished immediately.
-func (r Resumables) Begin(ctx context.Context, c accounts.Caller, terms meta.ResumableTerms) (meta.Upload, error) {
-	const op = "content.BeginResumable"
-	if err := r.admit(op, c); err != nil {
-		return meta.Upload{}, err
+// A replay returns the upload as it was when it began.
+func (r Resumables) Begin(ctx context.Context, c accounts.Caller, terms meta.ResumableTerms, key *state.Idempotency) (u meta.Upload, replayed bool, err error) {
+	if err := r.admit("content.Resumables.Begin", c); err != nil {
+		return u, false, err
 	}
+	encoded, err := table.Marshal(terms)
+	if err != nil {
+		return u, false, storage.E("content.Resumables.Begin", storage.KindInternal, err)
+	}
+
+	idem := key.Hashed(c, string(encoded))
+	u, replayed, err = state.ReplayResult[meta.Upload](r.s.state, idem)
+	if err == nil && !replayed {
+		u, replayed, err = r.record(ctx, c, terms, idem)
+	}
+	if err != nil || terms.Length > 0 {
+		return u, replayed, err
+	}
+	u, err = r.Append(ctx, c, Chunk{Upload: u.ID, Body: http.NoBody})
+	return u, replayed, err
+}
+
+func (r Resumables) record(ctx context.Context, c accounts.Caller, terms meta.ResumableTerms, idem *meta.Idempotency) (u meta.Upload, replayed bool, err error) {
+	if err := r.checkNew(ctx, c, terms); err != nil {
+		return u, false, err
+	}
+
+	begin := meta.BeginResumable{ID: ids.Random(resumableIDSymbols), Terms: terms}
+	u, replayed, err = state.SubmitIdempotent[meta.Upload](ctx, r.s.state, c, begin, idem)
+	if storage.CodeOf(err) == errcode.TooManyUploads {
+		return u, false, &storage.Error{
+			Op: "content.Resumables.record", Kind: storage.KindFull, Code: errcode.InsufficientStorage, Details: map[string]any{"reason": errcode.TooManyUploads},
+			Text: fmt.Sprintf("The account has %d unfinished uploads: finish or delete some", meta.UploadsMax),
+		}
+	}
+	return u, replayed, ExplainQuotaError(err)
+}
+
+// checkNew predicts whether an upload with these terms can be finished.
+func (r Resumables) checkNew(ctx context.Context, c accounts.Caller, terms meta.ResumableTerms) error {
 	if terms.Filename != "" {
 		if err := CheckFilename(terms.Filename); err != nil {
-			return meta.Upload{}, err
+			return err
 		}
 	}
 	if terms.CID != nil && terms.CID.Size() != terms.Length {
-		return meta.Upload{}, lengthMismatchError(terms.CID.Size(), terms.Length)
+		return lengthMismatchError(terms.CID.Size(), terms.Length)
 	}
 	var announced storage.CID // if there is none, any name in use is refused
 	if terms.CID != nil {
 		announced = *terms.CID
 	}
 	if err := r.s.checkFilenameFree(ctx, c, terms.Filename, announced); err != nil {
-		return meta.Upload{}, err
+		return err
 	}
-	if err := r.checkTerms(ctx, c, &meta.Resumable{Terms: terms}); err != nil {
-		return meta.Upload{}, err
-	}
-
-	u, err := state.Submit[meta.Upload](ctx, r.s.state, c, meta.BeginResumable{ID: ids.Random(resumableIDSymbols), Terms: terms})
-	if storage.CodeOf(err) == errcode.TooManyUploads {
-		return u, &storage.Error{
-			Op: op, Kind: storage.KindFull, Code: errcode.InsufficientStorage, Details: map[string]any{"reason": errcode.TooManyUploads},
-			Text: fmt.Sprintf("The account has %d unfinished uploads: finish or delete some", meta.UploadsMax),
-		}
-	}
-	if err != nil || terms.Length > 0 {
-		return u, ExplainQuotaError(err)
-	}
-	return r.Append(ctx, c, Chunk{Upload: u.ID, Body: http.NoBody})
+	return r.checkTerms(ctx, c, &meta.Resumable{Terms: terms})
 }
 
 // checkTerms predicts whether the size limit, the balance and the quota allow the rest of an upload.
@@ -153,24 +175,39 @@ func noSuchUploadError() *storage.Error {
 
 // Get returns an upload. It waits briefly for a request that is still adding pieces.
 func (r Resumables) Get(ctx context.Context, c accounts.Caller, id string) (meta.Upload, error) {
-	if err := r.admit("content.GetResumable", c); err != nil {
+	if err := r.admit("content.Resumables.Get", c); err != nil {
 		return meta.Upload{}, err
 	}
-	u, err := r.readLatest(ctx, c, id)
+	first, err := r.readLatest(ctx, c, id)
+	if err != nil || !first.Resumable.Receiving {
+		return first, err
+	}
+
+	u, err := r.awaitSettled(ctx, c, first)
+	isStuck := err == nil && u.Resumable.Receiving && u.Resumable.Offset == first.Resumable.Offset
+	if isStuck {
+		// The receiving node may have failed. Without this, a client whose timeout is shorter than the wait could never continue.
+		_ = r.s.state.RunCommandFor(context.WithoutCancel(ctx), c, meta.AppendPiece{Upload: id, Offset: u.Resumable.Offset}) // it only clears a hint
+	}
+	return u, err
+}
+
+// awaitSettled returns an upload once no request adds pieces to it, after settleMax, or when ctx ends.
+func (r Resumables) awaitSettled(ctx context.Context, c accounts.Caller, u meta.Upload) (_ meta.Upload, err error) {
 	for began := time.Now(); err == nil && u.Resumable.Receiving && time.Since(began) < settleMax; {
 		select {
 		case <-time.After(settlePoll):
 		case <-ctx.Done():
 			return u, nil
 		}
-		u, err = r.readApplied(c, id)
+		u, err = r.readApplied(c, u.ID)
 	}
 	return u, err
 }
 
 // List returns a page of the caller's unfinished uploads. If cid is not nil, it lists only those that announced it.
 func (r Resumables) List(ctx context.Context, c accounts.Caller, cid *storage.CID, limit int, cursor string) (state.Page[meta.Upload], error) {
-	const op = "content.ListResumables"
+	const op = "content.Resumables.List"
 	if err := r.admit(op, c); err != nil {
 		return state.Page[meta.Upload]{}, err
 	}
@@ -190,7 +227,7 @@ func (r Resumables) List(ctx context.Context, c accounts.Caller, cid *storage.CI
 
 // Abort ends an unfinished upload, and releases its pieces.
 func (r Resumables) Abort(ctx context.Context, c accounts.Caller, id string) error {
-	const op = "content.AbortResumable"
+	const op = "content.Resumables.Abort"
 	if err := r.admit(op, c); err != nil {
 		return err
 	}
