@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"ringbin/api/chaos"
 	"ringbin/storage"
 )
 
@@ -42,8 +43,8 @@ func TestOtherUploadExcusesOnlyItsOwnContent(t *testing.T) {
 		r.Header.Set("Authorization", "Bearer key")
 		j.WatchOtherClients(node).ServeHTTP(httptest.NewRecorder(), r)
 
-		charge := Entry{Type: "upload_payment", Amount: -1, CID: cid.String()}
-		if got := -j.movedByOthers("key", []Entry{charge, charge}); got != tt.excusedCents {
+		charge := chaos.Entry{Type: "upload_payment", Amount: -1, CID: cid.String()}
+		if got := -j.movedByOthers("key", []chaos.Entry{charge, charge}); got != tt.excusedCents {
 			t.Errorf("%s: %d cents of a double charge are excused, want %d", name, got, tt.excusedCents)
 		}
 	}
