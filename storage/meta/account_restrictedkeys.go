@@ -67,7 +67,7 @@ func staysInCollection(r table.Reader, collection string, c Command) bool {
 	case CreateBin:
 		return c.Collection == collection
 	case UpdateBin:
-		return isNotOutside(c.ID)
+		return c.Keyless || isNotOutside(c.ID)
 	case DeleteBin:
 		return isNotOutside(c.ID)
 	case ReserveRequests:

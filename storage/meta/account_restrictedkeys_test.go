@@ -29,6 +29,26 @@ func newRestrictedWorld(t *testing.T) restrictedWorld {
 	return w
 }
 
+// TestApplyRestrictsKeys sends commands that a faulty route might propose for a restricted key.
+func TestApplyRestrictsKeys(t *testing.T) {
+	t.Parallel()
+	w := newRestrictedWorld(t)
+	inCollection := w.newBin(1)
+	inCollection.Collection = w.collection
+	inside := valueOf[Bin](t, w.mustAs(w.web, inCollection)).ID
+	outside := mustBe[Bin](w.world, w.newBin(2)).ID
+	newKey := CreateKey{ID: "full", Account: "ann", Name: "full", Hash: secret(4)}
+
+	for _, c := range []Command{newKey, w.newBin(3), DeleteBin{ID: inside}} {
+		w.refused(w.uploader, c, storage.KindUnauthenticated, errcode.AuthInvalid)
+	}
+	for _, c := range []Command{newKey, w.newBin(3), w.update(outside, 4), DeleteBin{ID: outside}, SetBinPrivacy{ID: inside}} {
+		w.refused(w.web, c, storage.KindUnauthenticated, errcode.AccessInvalid)
+	}
+	w.mustAs(w.web, w.update(inside, 4))
+	w.mustAs(w.web, DeleteBin{ID: inside})
+}
+
 func TestKeyForAnotherAccountsCollection(t *testing.T) {
 	t.Parallel()
 	w := newRestrictedWorld(t)

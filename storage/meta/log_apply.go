@@ -69,6 +69,7 @@ func (t *tx) executeCommand(d decoded) Result {
 	t.restoring, t.resumed, t.initiator = false, nil, d.header.Initiator
 	err := t.runWithRollback(func() {
 		t.checkDeadline(d.header)
+		t.checkKeyRestriction(d.header, d.body)
 		if known, replay = t.replayIdempotent(d); replay {
 			return
 		}
