@@ -282,8 +282,8 @@ func TestLogHoldsNoSecrets(t *testing.T) {
 func TestHealth(t *testing.T) {
 	t.Parallel()
 	n, _ := openNode(t)
-	public, admin := "http://"+n.Addresses().HTTP, "http://"+n.Addresses().Admin
-	for _, base := range []string{public, admin} {
+	public, adminURL := "http://"+n.Addresses().HTTP, "http://"+n.Addresses().Admin
+	for _, base := range []string{public, adminURL} {
 		for path, want := range map[string]string{"/livez": `{"live":true}`, "/readyz": `{"ready":true}`} {
 			a := request(t, http.MethodGet, base+path, "")
 			if a.status != http.StatusOK || a.body != want || a.header.Get("Cache-Control") != "no-store" {
@@ -298,7 +298,7 @@ func TestHealth(t *testing.T) {
 	if a := request(t, http.MethodGet, public+"/healthz", ""); a.status != http.StatusOK || a.body != `{"status":"degraded","ready":true,"reasons":["single_copy"]}` {
 		t.Errorf("in public: %d %s", a.status, a.body)
 	}
-	a := request(t, http.MethodGet, admin+"/healthz", "")
+	a := request(t, http.MethodGet, adminURL+"/healthz", "")
 	var h health.Health
 	if err := json.Unmarshal([]byte(a.body), &h); err != nil {
 		t.Fatal(err)
@@ -327,9 +327,9 @@ func TestCodesOnly(t *testing.T) {
 func TestAdminPort(t *testing.T) {
 	t.Parallel()
 	n, _ := openNode(t)
-	public, admin := "http://"+n.Addresses().HTTP, "http://"+n.Addresses().Admin
+	public, adminURL := "http://"+n.Addresses().HTTP, "http://"+n.Addresses().Admin
 	request(t, http.MethodGet, public+"/api/balance", "")
-	a := request(t, http.MethodGet, admin+"/metrics", "")
+	a := request(t, http.MethodGet, adminURL+"/metrics", "")
 	for _, want := range []string{
 		`ringbin_http_requests_total{dialect="hashbin",method="GET",route="/api/balance",status="401"} 1`,
 		"ringbin_http_requests_in_flight ", "ringbin_http_request_seconds_bucket", "ringbin_http_sent_bytes_total",
@@ -340,7 +340,7 @@ func TestAdminPort(t *testing.T) {
 			t.Errorf("no %s in the metrics", want)
 		}
 	}
-	if a := request(t, http.MethodGet, admin+"/debug/pprof/", ""); a.status != http.StatusOK || !strings.Contains(a.body, "goroutine") {
+	if a := request(t, http.MethodGet, adminURL+"/debug/pprof/", ""); a.status != http.StatusOK || !strings.Contains(a.body, "goroutine") {
 		t.Errorf("pprof: %d", a.status)
 	}
 	for _, path := range []string{"/metrics", "/debug/pprof/", "/debug/pprof/cmdline"} {
@@ -348,10 +348,10 @@ func TestAdminPort(t *testing.T) {
 			t.Errorf("%s in public: %d %s", path, a.status, a.body)
 		}
 	}
-	if a := request(t, http.MethodGet, admin+"/api/balance", ""); a.status != http.StatusNotFound {
+	if a := request(t, http.MethodGet, adminURL+"/api/balance", ""); a.status != http.StatusNotFound {
 		t.Errorf("a customer's endpoint on the admin port: %d", a.status)
 	}
-	a = request(t, http.MethodGet, admin+"/api/admin/settings", "", "Authorization", "Bearer "+n.AdminToken())
+	a = request(t, http.MethodGet, adminURL+"/api/admin/settings", "", "Authorization", "Bearer "+n.AdminToken())
 	if a.status != http.StatusOK || a.header.Get("X-Request-Id") == "" {
 		t.Errorf("the operator's endpoints: %d %s", a.status, a.body)
 	}

@@ -65,8 +65,8 @@ func (f *front) logRequest(r *http.Request, rec *web.Record, sent *web.Response,
 	}
 }
 
-// loggedWaitMin is the shortest phase that a log line shows. It keeps the lines of fast requests short.
-const loggedWaitMin = time.Millisecond
+// shortestLoggedWait is the shortest phase that a log line shows. It keeps the lines of fast requests short.
+const shortestLoggedWait = time.Millisecond
 
 // loggedPhases has the log's field for each phase of a request.
 var loggedPhases = [...]struct {
@@ -78,7 +78,7 @@ var loggedPhases = [...]struct {
 func (f *front) appendWaits(attrs []slog.Attr, waits *timing.Waits) []slog.Attr {
 	for _, p := range loggedPhases {
 		waited := waits.Total(p.phase)
-		if waited < loggedWaitMin {
+		if waited < shortestLoggedWait {
 			continue
 		}
 		attrs = append(attrs, slog.Duration(p.key, waited))

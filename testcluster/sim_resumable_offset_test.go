@@ -42,11 +42,13 @@ func TestSimImpatientClientLearnsTheOffset(t *testing.T) {
 		}
 		r.PowerLoss(0)
 		feed.CloseWithError(io.ErrUnexpectedEOF)
-		<-broken
+		if err := <-broken; err == nil {
+			r.t.Fatal("the chunk has got a response")
+		}
 		r.Restart(0)
 		r.WaitReady()
 
-		r.WaitFor("an offset within a second", func() bool {
+		r.WaitFor("prompt response to HEAD", func() bool {
 			ctx, cancel := context.WithTimeout(r.t.Context(), time.Second)
 			defer cancel()
 			return send(ctx, 1, http.MethodHead, nil) == nil

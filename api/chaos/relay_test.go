@@ -101,7 +101,7 @@ func TestStallsEnd(t *testing.T) {
 	t.Parallel()
 	for _, fault := range []Fault{RequestStalls, ResponseStalls} {
 		for _, end := range []string{"hang-up", "heal", "closing"} {
-			synctest.Test(t, func(t *testing.T) { //nolint:thelper // the body of a test
+			synctest.Test(t, func(t *testing.T) {
 				closing, closeNode := context.WithCancel(t.Context())
 				defer closeNode()
 				request, hangUp := context.WithCancel(t.Context())

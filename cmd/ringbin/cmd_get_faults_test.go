@@ -30,7 +30,7 @@ func cutAfter(size int, breaks *atomic.Int64) fault {
 	}
 }
 
-func TestDownloadsFinishOverBreakingLinks(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+func TestDownloadsFinishOverBreakingLinks(t *testing.T) {
 	testenv.Long(t)
 	t.Setenv("TMPDIR", t.TempDir())
 	h := startHost(t, 1000)

@@ -60,8 +60,8 @@ func (w *Waits) Record(p Phase, began time.Time) {
 	}
 }
 
-// attributedMin is the shortest wait that is attributed to a replica. Shorter ones cost neither a lock nor an allocation.
-const attributedMin = 100 * time.Microsecond
+// shortestAttributed is the shortest wait that is attributed to a replica. Shorter ones cost neither a lock nor an allocation.
+const shortestAttributed = 100 * time.Microsecond
 
 // RecordReplica adds the time since `began` to the phase Replicas, and attributes it to a node.
 func (w *Waits) RecordReplica(node storage.NodeID, began time.Time) {
@@ -70,7 +70,7 @@ func (w *Waits) RecordReplica(node storage.NodeID, began time.Time) {
 	}
 	waited := time.Since(began)
 	w.phases[Replicas].Add(int64(waited))
-	if waited < attributedMin || node == "" {
+	if waited < shortestAttributed || node == "" {
 		return
 	}
 
