@@ -46,7 +46,7 @@ const (
 type Client struct {
 	Key     string        // API key or operator token
 	Scheme  string        // of the Authorization header; "": Bearer
-	Timeout time.Duration // for all attempts of a call, until the response begins
+	Timeout time.Duration // for all attempts of a call
 	// Waiting, if not nil, reports that the client is still retrying. It is called after three seconds, or
 	// before the last pause, if no node could be reached, and after two seconds if nodes respond with errors.
 	// It gets the last error and the time that is left. It is called at most once for each API call.
@@ -128,6 +128,7 @@ type Error struct {
 	noRoute bool
 	locked  bool // by a paste's password
 	fromS3  bool
+	partial bool // the body broke off, so the code is unknown
 	message string
 	code    string
 	details map[string]any // the fault of each parameter, by its name
@@ -225,7 +226,8 @@ func (e *Error) isRetryable() bool {
 	if e.Detail("reason") == errcode.ContentLost {
 		return false
 	}
-	return e.Status == http.StatusServiceUnavailable || e.Status == http.StatusTooManyRequests || e.code == errcode.IdempotencyInProgress
+	isBusy := e.Status == http.StatusServiceUnavailable || e.Status == http.StatusTooManyRequests || e.code == errcode.IdempotencyInProgress
+	return isBusy || e.partial
 }
 
 // Request is one call of the API.
@@ -239,11 +241,14 @@ type Request struct {
 	Once bool
 
 	copiedBytes int64 // that the node may have to copy before it responds, which takes as long as an upload
+	isDownload  bool  // the caller watches and continues the body of a successful response
 }
 
 // Do sends a request, retrying until it succeeds, times out, or a node rejects it permanently with an
 // *Error. Each retry goes to the next node, and Do pauses once all nodes have failed. If every node's
 // Retry-After exceeds c.Timeout, as when the disks are full, Do returns the last error without waiting.
+//
+// A response whose first 4 MiB break off or stall is retried like a lost one. Use [Client.Download] for larger responses.
 func (c *Client) Do(ctx context.Context, r Request) (*http.Response, error) {
 	resp, err := c.retry(ctx, r)
 	if r.Write && r.Method == http.MethodDelete && lacksRoomForResult(err) { // a full account must be able to delete
@@ -269,7 +274,7 @@ func (c *Client) retry(ctx context.Context, r Request) (*http.Response, error) {
 func (c *Client) sendUntilAnswered(ctx context.Context, r Request, wasUnclear *bool) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	limit := newWaitLimit(c.Timeout, func() { cancel(ErrTimeout) })
-	defer limit.stop() // the timeout does not cover reading the response's body
+	defer limit.stop() // the timeout does not cover what the caller reads
 	idem := ""
 	if r.Write {
 		idem = cmp.Or(r.Header["Idempotency-Key"], rand.Text())
@@ -452,12 +457,18 @@ func (p *waitLimit) renew() {
 	}
 }
 
+// Write implements io.Writer. Any bytes count as progress.
+func (p *waitLimit) Write(b []byte) (int, error) {
+	p.renew()
+	return len(b), nil
+}
+
 func (p *waitLimit) stop() {
 	p.stopped.Store(true) // in case a concurrent renew restarts the timer
 	p.timer.Stop()
 }
 
-// sendOnce makes one attempt at a request. It restarts the timer in `limit` whenever a part of the body was sent.
+// sendOnce makes one attempt at a request. It restarts the timer in `limit` whenever a part of either body has passed.
 func (c *Client) sendOnce(ctx context.Context, r Request, idem string, limit *waitLimit) (*http.Response, error) {
 	var body io.Reader // not *sentBody: a nil pointer in an interface would count as a body
 	var sent *sentBody
@@ -489,7 +500,7 @@ func (c *Client) sendOnce(ctx context.Context, r Request, idem string, limit *wa
 	if idem != "" {
 		req.Header.Set("Idempotency-Key", idem)
 	}
-	resp, err := c.roundTrip(req, req.ContentLength+r.copiedBytes, limit.renew)
+	resp, err := c.exchange(req, r, limit)
 	if sent != nil && err != nil {
 		if fault := sent.fault.Load(); fault != nil {
 			return nil, &Error{message: (*fault).Error(), err: *fault}
@@ -575,18 +586,20 @@ func ReadError(resp *http.Response) *Error {
 		Details any  `json:"details"`
 		Locked  bool `json:"password_required"`
 	}
-	text, _ := io.ReadAll(io.LimitReader(resp.Body, responseMax)) // a part of the body is better than none
+	text, err := io.ReadAll(io.LimitReader(resp.Body, responseMax))
 	switch {
 	case json.Unmarshal(text, &b) == nil && b.Error != "":
 		e.message, e.code, e.locked = b.Error, b.Code, b.Locked
 		e.details, _ = b.Details.(map[string]any)
+	case err != nil:
+		e.message, e.partial = fmt.Sprintf("%s (read the response: %v)", resp.Status, err), true
 	case resp.StatusCode == http.StatusBadRequest && slices.ContainsFunc(httpsOnly, func(s string) bool { return strings.Contains(string(text), s) }):
 		e.message, e.code = "the port requires HTTPS, but the request was plain HTTP", errcode.HTTPSOnly
 	}
-	e.foreign = len(text) == 0 || bytes.HasPrefix(text, []byte("<"))
+	e.foreign = len(text) == 0 && !e.partial || bytes.HasPrefix(text, []byte("<"))
 	e.noRoute = resp.StatusCode == http.StatusNotFound && string(text) == "404 page not found\n" // from net/http
 	e.noTrace = resp.StatusCode == http.StatusTooManyRequests || resp.Header.Get("X-Outcome") == "none"
-	if s, err := strconv.Atoi(resp.Header.Get("Retry-After")); err == nil {
+	if s, err := strconv.Atoi(resp.Header.Get("Retry-After")); err == nil && !e.partial { // a long pause would end the retries
 		e.retry = time.Duration(s) * time.Second
 	}
 	return e
@@ -632,12 +645,12 @@ func (c *Client) callJSON(ctx context.Context, r Request, in, v any) error {
 		return err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	b, err := io.ReadAll(io.LimitReader(resp.Body, responseMax))
-	if err != nil {
-		return err
-	}
 	if v == nil {
 		return nil
+	}
+	b, err := io.ReadAll(io.LimitReader(resp.Body, responseMax))
+	if err != nil {
+		return fmt.Errorf("read the response: %w", err)
 	}
 	if err := json.Unmarshal(b, v); err != nil {
 		return fmt.Errorf("unexpected response: %w", err)

@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// stallMax is how long a response that can be continued may send nothing. It exceeds the time in which a node
+	// stallMax is how long a response that can be continued or retried may send nothing. It exceeds the time in which a node
 	// replaces a replica that hangs.
 	stallMax = 15 * time.Second
 	// downloadTries counts the break and one attempt to continue, which thus takes place however short the timeout is.
@@ -97,7 +97,7 @@ type transfer struct {
 // open implements [resume.Source].
 func (t *transfer) open(ctx context.Context, offset int64) (io.ReadCloser, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	resp, err := t.client.Do(ctx, t.requestFrom(offset))
+	resp, err := t.client.Do(ctx, t.requestFrom(offset)) //nolint:bodyclose // the caller closes its wrapper
 	if err != nil {
 		cancel(nil)
 		if t.first != nil && statusOf(err) == http.StatusRequestedRangeNotSatisfiable {
@@ -113,7 +113,7 @@ func (t *transfer) open(ctx context.Context, offset int64) (io.ReadCloser, error
 		return progress.WatchReads(resp.Body, t.patience, cancel, errStalled), nil
 	}
 
-	body := progress.WatchReads(resp.Body, min(stallMax, t.patience/2), cancel, errStalled)
+	body := progress.WatchReads(resp.Body, stallLimit(t.patience), cancel, errStalled)
 	start, err := t.locate(resp, offset)
 	if err != nil {
 		_ = body.Close() // it was not read
@@ -124,6 +124,7 @@ func (t *transfer) open(ctx context.Context, offset int64) (io.ReadCloser, error
 
 func (t *transfer) requestFrom(offset int64) Request {
 	r := t.Request
+	r.isDownload = true
 	if offset > 0 {
 		r.Header = map[string]string{"Range": fmt.Sprintf("bytes=%d-", offset)}
 		maps.Copy(r.Header, t.Header)

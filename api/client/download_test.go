@@ -25,8 +25,8 @@ const (
 	breakAfter   = 4000
 )
 
-func randomContent(seed byte, size int) []byte {
-	content := make([]byte, size)
+func randomContent(seed byte) []byte {
+	content := make([]byte, downloadSize)
 	_, _ = rand.NewChaCha8([32]byte{seed}).Read(content) // never fails
 	return content
 }
@@ -124,7 +124,7 @@ func clientOf(t *testing.T, nodes ...transport) *Client {
 
 func TestGetContinues(t *testing.T) {
 	t.Parallel()
-	content := randomContent(1, downloadSize)
+	content := randomContent(1)
 	good := serving(content, `"a"`)
 	broken := good.breaking(breakAfter, io.ErrUnexpectedEOF)
 	for name, tt := range map[string]struct {
@@ -147,7 +147,7 @@ func TestGetContinues(t *testing.T) {
 		"all nodes die":     {nodes: []transport{once(broken, unreachable), unreachable}, want: resume.ErrInterrupted},
 		"no progress":       {nodes: []transport{once(broken, good.stalling(0))}, want: resume.ErrInterrupted},
 		"deleted by now":    {nodes: []transport{broken, refusing(http.StatusNotFound, "")}, want: resume.ErrInterrupted, status: http.StatusNotFound},
-		"wrong later bytes": {nodes: []transport{broken, serving(randomContent(2, downloadSize), `"a"`)}, want: ErrCorrupt},
+		"wrong later bytes": {nodes: []transport{broken, serving(randomContent(2), `"a"`)}, want: ErrCorrupt},
 		"a shorter copy":    {nodes: []transport{broken, serving(content[:breakAfter], `"a"`)}, want: ErrCorrupt},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -175,7 +175,7 @@ func TestGetContinues(t *testing.T) {
 // Without a hash, only the headers keep a download from joining two contents.
 func TestDownloadNeverJoinsContents(t *testing.T) {
 	t.Parallel()
-	content, other := randomContent(1, downloadSize), randomContent(2, downloadSize)
+	content, other := randomContent(1), randomContent(2)
 	noRanges := func(_ *http.Request, resp *http.Response) { resp.Header.Del("Accept-Ranges") }
 	get := Request{Method: http.MethodGet, Path: "/"}
 	for name, tt := range map[string]struct {

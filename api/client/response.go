@@ -1,12 +1,16 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"net/http"
 	"net/http/httptrace"
 	"sync"
 	"time"
+
+	"ringbin/storage/progress"
 )
 
 // After its last byte is written, an upload still has to leave the socket's buffer and reach the other nodes. The client
@@ -16,10 +20,54 @@ const (
 	uploadRateMin = 10 << 10 // bytes per second; a node drops a slower client
 )
 
-// readWithinMin exceeds the time for which a node without a leader waits before it refuses a read.
-const readWithinMin = 6 * time.Second
+// shortestReadLimit exceeds the time for which a node without a leader waits before it refuses a read.
+const shortestReadLimit = 6 * time.Second
 
 var errNoResponse = fmt.Errorf("timeout awaiting response headers: %w", context.DeadlineExceeded)
+
+// exchange sends a request and receives a successful response's body, so that a break in it fails the attempt. It leaves
+// the body to the caller if no retry could follow, because the status and a part of the body are better than nothing.
+func (c *Client) exchange(req *http.Request, r Request, limit *waitLimit) (*http.Response, error) {
+	ctx, cancel := context.WithCancelCause(req.Context())
+	watch := func(body io.ReadCloser, idle time.Duration) io.ReadCloser {
+		return progress.WatchReads(body, idle, cancel, errStalled)
+	}
+	resp, err := c.roundTrip(req.WithContext(ctx), req.ContentLength+r.copiedBytes, limit.renew)
+	if err != nil {
+		cancel(nil)
+		return nil, err
+	}
+
+	switch {
+	case resp.StatusCode >= http.StatusMultipleChoices: // ReadError notices a break
+		resp.Body = watch(resp.Body, stallLimit(c.Timeout))
+	case r.isDownload:
+	case r.Once:
+		resp.Body = watch(resp.Body, c.Timeout)
+	default:
+		resp.Body, err = readAhead(watch(resp.Body, stallLimit(c.Timeout)), limit)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the response: %w", err)
+	}
+	return resp, nil
+}
+
+// stallLimit returns how long a body may send nothing, so that time remains for another attempt.
+func stallLimit(timeout time.Duration) time.Duration { return min(stallMax, timeout/2) }
+
+// readAhead receives up to responseMax bytes of a body, and returns a replacement for the whole. It closes a body that fails.
+func readAhead(body io.ReadCloser, limit *waitLimit) (io.ReadCloser, error) {
+	start, err := io.ReadAll(io.TeeReader(io.LimitReader(body, responseMax), limit))
+	if err == nil && len(start) == responseMax {
+		return struct {
+			io.Reader
+			io.Closer
+		}{io.MultiReader(bytes.NewReader(start), body), body}, nil
+	}
+	_ = body.Close() // it was only read
+	return io.NopCloser(bytes.NewReader(start)), err
+}
 
 // watchResponse returns a request that fails if its response is overdue, given that the node has to store size bytes.
 // Call stop once the response has begun.
@@ -50,7 +98,7 @@ func (c *Client) responseLimit(method string) time.Duration {
 	if method != http.MethodGet || c.Nodes() == 1 {
 		return responseWithin
 	}
-	return min(responseWithin, max(c.Timeout/2, readWithinMin))
+	return min(responseWithin, max(c.Timeout/2, shortestReadLimit))
 }
 
 // awaitResponse returns true when ctx is done, or false after the time `within`. While a body of the given size may be

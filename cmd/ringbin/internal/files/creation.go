@@ -10,7 +10,6 @@ import (
 	"maps"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/google/uuid"
 
@@ -18,12 +17,8 @@ import (
 	"ringbin/cmd/internal/exitcode"
 )
 
-// Limits of the response to a [creation].
-const (
-	createdMax    = 1 << 20 // bytes; a link's destination appears four times
-	createdWithin = 10 * time.Second
-	createdTries  = 5 // responses that may break off
-)
+// createdMax limits the response to a [creation], in bytes. A link's destination appears four times in it.
+const createdMax = 1 << 20
 
 // creation is a request that creates a paste or a short link.
 type creation struct {
@@ -94,57 +89,41 @@ func (n creation) supportsKeys(ctx context.Context) (bool, error) {
 func (n creation) sendWithoutKey() (created, error) {
 	r := n.request
 	r.Once = true
-	resp, err := n.send(r)
+	made, err := n.sendAndRead(r)
 	if client.Unclear(err) {
 		return created{}, n.warnOfItem(err)
 	}
-	if err != nil {
-		return created{}, err
-	}
-	made, err := readCreated(resp)
-	return made, n.warnOfItem(err)
+	return made, err
 }
 
-// sendWithKey also repeats the request if its response breaks off, which the client leaves to its caller.
 func (n creation) sendWithKey() (created, error) {
 	r := n.request
 	r.Write = true
 	r.Header = maps.Clone(r.Header)
 	r.Header["Idempotency-Key"] = uuid.NewString() // the form that anonymous clients need
-	for try := 1; ; try++ {
-		resp, err := n.send(r)
-		mayExist := try > 1 || client.Unclear(err) || errors.Is(err, client.ErrTimeout)
-		switch {
-		case err != nil && mayExist:
-			return created{}, n.warnOfItem(err)
-		case client.IsOverQuota(err):
-			return n.sendWithoutKey() // the quota may allow the item, but no further stored result
-		case err != nil:
-			return created{}, err
-		}
 
-		made, err := readCreated(resp)
-		if err == nil || try == createdTries {
-			return made, n.warnOfItem(err)
-		}
-		n.client.Skip()
+	made, err := n.sendAndRead(r)
+	mayExist := client.Unclear(err) || errors.Is(err, client.ErrTimeout)
+	switch {
+	case err != nil && mayExist:
+		return created{}, n.warnOfItem(err)
+	case client.IsOverQuota(err):
+		return n.sendWithoutKey() // the quota may allow the item, but no further stored result
 	}
+	return made, err
 }
 
-// warnOfItem extends the error of a request that may have been carried out. err may be nil.
+// warnOfItem extends the error of a request that may have been carried out.
 func (n creation) warnOfItem(err error) error {
-	if err == nil {
-		return nil
-	}
 	return fmt.Errorf("%w. The %s may have been created: check the dashboard", err, n.kind)
 }
 
-// readCreated reads and closes a response.
-func readCreated(resp *http.Response) (created, error) {
-	closeBody := func() { _ = resp.Body.Close() } // it is only read
-	defer closeBody()
-	overdue := time.AfterFunc(createdWithin, closeBody)
-	defer overdue.Stop()
+func (n creation) sendAndRead(r client.Request) (created, error) {
+	resp, err := n.send(r)
+	if err != nil {
+		return created{}, err
+	}
+	defer func() { _ = resp.Body.Close() }() // it was only read
 
 	body, err := io.ReadAll(io.LimitReader(resp.Body, createdMax))
 	return created{header: resp.Header, body: body}, exitcode.Attach(exitcode.Unavailable, err)

@@ -89,7 +89,12 @@ func (w wire) RoundTrip(r *http.Request) (*http.Response, error) {
 	if resp.StatusCode == http.StatusTooManyRequests {
 		w.pace.honorRetryAfter(resp.Header.Get("Retry-After"))
 	}
-	translateErrorResponse(resp)
+	text, err := io.ReadAll(io.LimitReader(resp.Body, errorMax))
+	_ = resp.Body.Close() // it was only read
+	if err != nil {
+		return nil, fmt.Errorf("read the response: %w", err)
+	}
+	translateErrorResponse(resp, text)
 	return resp, nil
 }
 
@@ -97,9 +102,7 @@ func (w wire) RoundTrip(r *http.Request) (*http.Response, error) {
 const detailRegion = "region"
 
 // translateErrorResponse rewrites redirects, S3 errors and JSONBin errors into HashBin's error format.
-func translateErrorResponse(resp *http.Response) {
-	text, _ := io.ReadAll(io.LimitReader(resp.Body, errorMax)) // the status is enough
-	_ = resp.Body.Close()
+func translateErrorResponse(resp *http.Response, text []byte) {
 	var other struct{ Code, Message, Region string }
 	if json.Unmarshal(text, &other) != nil {
 		_ = xml.Unmarshal(text, &other) // else the error has no message
@@ -193,17 +196,30 @@ func (d download) Read(p []byte) (int, error) {
 func call(ctx context.Context, c *client.Client, r client.Request) (text []byte, h http.Header, err error) {
 	err = send(ctx, c, r, func(resp *http.Response, body io.Reader) error {
 		h = resp.Header
-		if text, err = io.ReadAll(io.LimitReader(body, responseMax+1)); len(text) > responseMax {
-			return skipItemError("the response has more than %d bytes", responseMax)
-		}
+		text, err = readResponse(body)
 		return err
 	})
 	return text, h, err
 }
 
+func readResponse(body io.Reader) ([]byte, error) {
+	text, err := io.ReadAll(io.LimitReader(body, responseMax+1))
+	if len(text) > responseMax {
+		return nil, skipItemError("the response has more than %d bytes", responseMax)
+	}
+	return text, err
+}
+
 // callJSON sends a request, and decodes the response.
 func callJSON[T any](ctx context.Context, c *client.Client, r client.Request) (v T, err error) {
-	text, _, err := call(ctx, c, r)
+	r.Method = cmp.Or(r.Method, http.MethodGet)
+	resp, err := c.Do(ctx, r)
+	if err != nil {
+		return v, err
+	}
+	defer func() { _ = resp.Body.Close() }() // it was only read
+
+	text, err := readResponse(download{resp.Body})
 	if err != nil {
 		return v, err
 	}
