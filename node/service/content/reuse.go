@@ -19,6 +19,10 @@ import (
 func (s *Service) Reuse(ctx context.Context, c accounts.Caller, u Upload) (r meta.UploadResult, replayed bool, err error) {
 	u.ContentLength = -1
 	in, err := s.Begin(ctx, c, u)
+	if storage.KindOf(err) == storage.KindFull {
+		// Content that the account has needs no quota. Other content may still fit, if its own pieces are what fills it.
+		return r, false, bodyNeededError()
+	}
 	if err != nil {
 		return r, false, err
 	}
