@@ -2,10 +2,12 @@ package node
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"ringbin/cluster/peer"
 	"ringbin/node/internal/coder"
+	"ringbin/node/internal/consensus"
 	"ringbin/node/internal/localview"
 	"ringbin/node/internal/propose"
 	"ringbin/node/service/state"
@@ -92,6 +94,35 @@ func (n *Node) requestReceipt(ctx context.Context, id storage.NodeID, cid storag
 		return n.issueOwnReceipt(ctx, cid)
 	}
 	return n.peers.ConfirmBlob(ctx, id, cid)
+}
+
+// askFreeSpace is a content.AskFreeSpace. It does not wait for members that have missed the last health check.
+func (n *Node) askFreeSpace(ctx context.Context, ids []storage.NodeID) map[storage.NodeID]int64 {
+	self, last := n.view.SelfID(), n.monitor.LastStatuses()
+	others := slices.DeleteFunc(slices.Clone(ids), func(id storage.NodeID) bool {
+		_, responded := last[id]
+		return id == self || !responded
+	})
+
+	ctx, cancel := context.WithTimeout(ctx, consensus.StatusTimeout)
+	defer cancel()
+	responses := n.clock.QueryStatuses(ctx, others)
+	if slices.Contains(ids, self) {
+		responses = append(responses, peer.NodeResult[peer.Status]{ID: self, Value: n.reporter.Status()})
+	}
+
+	free := map[storage.NodeID]int64{}
+	for _, r := range responses {
+		space := r.Value.ContentSpace(max(r.Value.FloorBytes, 0))
+		switch {
+		case r.Err != nil, space.Total == 0:
+		case r.Value.BallastOut:
+			free[r.ID] = 0
+		default:
+			free[r.ID] = space.Free - space.Floor
+		}
+	}
+	return free
 }
 
 // catchUpRetryPause is the time between two attempts to apply all committed log entries.

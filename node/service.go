@@ -69,7 +69,7 @@ func newService(n *Node, geoIP *counters.Countries, bodies *spool.Spool) *Servic
 		Provider: openid.New(n.cfg.OIDC, n.cfg.Network.DialContext, n.cfg.Clock), SiteURL: s.linkSiteURL, PlainHTTP: n.cfg.PlainHTTP,
 		MinIORoot: n.cfg.Init.minioRoot(),
 	})
-	resources := content.Resources{Spool: bodies, UploadSlots: n.memory.uploadSlots, RecordBytes: n.memory.records}
+	resources := content.Resources{Spool: bodies, UploadSlots: n.memory.uploadSlots, RecordBytes: n.memory.records, AskFreeSpace: n.askFreeSpace}
 	if n.cfg.past != nil {
 		resources.OpenBlob = n.cfg.past.OpenBlob
 	}

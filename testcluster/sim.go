@@ -378,7 +378,8 @@ func (s *Sim) setCut(from, to int, cut links.Cuts) {
 }
 
 func (s *Sim) transport() http.RoundTripper {
-	return s.history.recordingTransport(&http.Transport{DisableKeepAlives: true, DialContext: s.clients.DialContext})
+	// Like the Go client, it waits for "100 Continue". Otherwise a refused body could break before the refusal is read.
+	return s.history.recordingTransport(&http.Transport{DisableKeepAlives: true, DialContext: s.clients.DialContext, ExpectContinueTimeout: time.Second})
 }
 
 func (s *Sim) finish(failed bool) {

@@ -53,8 +53,8 @@ func mayResume(c accounts.Caller, u meta.Upload, now int64) bool {
 	return u.IsResumableOf(c.Account, now) && (mayManageUploads(c) || u.By == c.Key)
 }
 
-// Begin checks the size, the price and the quota of an upload, and records it. An empty one is finished immediately.
-// A replay returns the upload as it was when it began.
+// Begin checks the size, the price, the quota and the disk space for an upload, and records it. An empty one is finished
+// immediately. A replay returns the upload as it was when it began.
 func (r Resumables) Begin(ctx context.Context, c accounts.Caller, terms meta.ResumableTerms, key *state.Idempotency) (u meta.Upload, replayed bool, err error) {
 	if err := r.admit("content.Resumables.Begin", c); err != nil {
 		return u, false, err
@@ -109,7 +109,10 @@ func (r Resumables) checkNew(ctx context.Context, c accounts.Caller, terms meta.
 	if err := r.s.checkFilenameFree(ctx, c, terms.Filename, announced); err != nil {
 		return err
 	}
-	return r.checkTerms(ctx, c, &meta.Resumable{Terms: terms})
+	if err := r.checkTerms(ctx, c, &meta.Resumable{Terms: terms}); err != nil {
+		return err
+	}
+	return r.s.forecastSpace(ctx, terms, 0).check()
 }
 
 // checkTerms predicts whether the size limit, the balance and the quota allow the rest of an upload.
@@ -261,6 +264,6 @@ func (s *Service) mentionUnfinishedUploads(account string, refusal error) error 
 		return refusal
 	}
 	explained := *e
-	explained.Text += fmt.Sprintf(". Unfinished uploads hold %d bytes until they expire or are deleted: GET /api/uploads lists them", bytes)
+	explained.Text += fmt.Sprintf(`. Unfinished uploads hold %d bytes until they expire: "ringbin rm --unfinished ." removes them, and GET /api/uploads lists them`, bytes)
 	return &explained
 }

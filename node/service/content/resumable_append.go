@@ -77,6 +77,8 @@ func (r Resumables) resolveFailure(ctx context.Context, a *appender, cause error
 		return u, nil
 	case storage.CodeOf(cause) == errcode.UploadChanged:
 		return u, offsetError(u)
+	case storage.CodeOf(cause) == errcode.NotEnoughReplicas: // one owner may be down, and another full
+		return u, cmp.Or(r.s.forecastSpace(ctx, a.terms, u.Resumable.Offset).check(), cause)
 	case isHopeless(cause):
 		_ = r.s.state.RunCommandFor(ctx, a.caller, meta.AbortResumable{Upload: u.ID}) // otherwise it expires
 	case u.Resumable.Receiving && u.Resumable.Offset == a.offset && storage.KindOf(cause) != storage.KindUnavailable:
@@ -135,7 +137,7 @@ func (a *appender) run(ctx context.Context, chunk Chunk) error {
 	}
 
 	body := &arrivingBody{r: chunk.Body}
-	if a.terms.CID != nil && chunk.Size == a.terms.Length {
+	if a.terms.CID != nil && chunk.Size == a.terms.Length && a.s.forecastSpace(ctx, a.terms, 0).allowsEarlyCopy() {
 		a.early = startEarlyCopy(ctx, a.newIncoming(*a.terms.CID))
 		defer a.early.close()
 		body.r = io.TeeReader(body.r, a.early)
@@ -387,7 +389,7 @@ func startEarlyCopy(ctx context.Context, in *Incoming) *earlyCopy {
 	e := &earlyCopy{in: in, body: w}
 	e.sending.Go(func() error {
 		err := in.Read(ctx, r)
-		r.CloseWithError(cmp.Or(err, errCopyStopped))
+		_ = r.CloseWithError(cmp.Or(err, errCopyStopped)) // never fails
 		return err
 	})
 	return e

@@ -37,6 +37,8 @@ type Service struct {
 	pending   pendingBytes
 	records   *fairshare.Pool    // bytes of memory for requests and responses
 	finishing singleflight.Group // the last steps of resumable uploads, by id
+
+	askFreeSpace AskFreeSpace
 }
 
 // Resources hold the bodies of requests. One tenant, an account or a client address, gets at most half of the
@@ -50,6 +52,8 @@ type Resources struct {
 	RecordBytes int64
 	// OpenBlob reads stored content; nil: from the replicas.
 	OpenBlob BlobOpener
+	// AskFreeSpace is needed only for resumable uploads.
+	AskFreeSpace AskFreeSpace
 }
 
 // BlobOpener opens a range of stored content.
@@ -63,6 +67,6 @@ func New(st *state.State, a *accounts.Service, l *limits.Service, replicas *repl
 	return &Service{
 		state: st, accounts: a, limits: l, replicas: replicas, confirmAt: confirm, spool: r.Spool, pending: pendingBytes{bytes: map[string]int64{}},
 		uploads: newUploadSlots(r.UploadSlots), records: fairshare.New(r.RecordBytes, r.RecordBytes/2), openBlob: r.OpenBlob,
-		findLost: replicas.FindLost,
+		findLost: replicas.FindLost, askFreeSpace: r.AskFreeSpace,
 	}
 }
