@@ -4,12 +4,14 @@ package testcluster_test
 
 import (
 	"bytes"
+	"errors"
 	"net/http"
 	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"ringbin/api/client"
 	"ringbin/storage"
@@ -86,8 +88,97 @@ func TestSimRottenContentIsNotReused(t *testing.T) {
 
 func TestSimUploadFitsOnDrivesOnlyOnce(t *testing.T) {
 	simulateResumingWith(t, withOneDrive(42<<20), resumedBytes, func(r *resumingRig) {
-		r.mustPut(&uplink{}, 3*resumedBytes)
+		header := map[string]string{"Tus-Resumable": "1.0.0", "Upload-Length": strconv.Itoa(resumedBytes), "X-Retention-Days": "30"}
+		a, err := r.Client(0, r.key).Do(http.MethodPost, "/api/uploads", header, nil)
+		if err != nil || a.Status != http.StatusInsufficientStorage || !strings.Contains(string(a.Body), "twice") {
+			r.t.Errorf("begin: %d %s, %v", a.Status, a.Body, err)
+		}
+
+		r.mustPut(&uplink{}, resumedBytes)
 		r.mustBeStoredAndChargedOnce(1)
+		r.mustHaveNoUnfinishedUpload()
+	})
+}
+
+// With one owner down, the quorum needs the owner that can hold the content only once.
+func TestSimUploadFallsBackWithOneOwnerDown(t *testing.T) {
+	o := testcluster.Options{Drives: func(i int) []int64 { return []int64{[]int64{1 << 30, 42 << 20, 1 << 30}[i]} }}
+	for name, stopsAt := range map[string]int64{"before": 0, "during": 20 << 20} {
+		t.Run(name, func(t *testing.T) {
+			simulateResumingWith(t, o, resumedBytes, func(r *resumingRig) {
+				stop := sync.OnceFunc(func() {
+					r.Stop(2)
+					r.WaitLeader()
+				})
+				if stopsAt == 0 {
+					stop()
+				}
+				r.mustPut(&uplink{onRead: func(_ *http.Request, offset int64) {
+					if offset >= stopsAt {
+						stop()
+					}
+				}}, 3*resumedBytes)
+				r.mustBeStoredAndChargedOnce(1)
+				r.mustHaveNoUnfinishedUpload()
+				r.Restart(2)
+			})
+		})
+	}
+}
+
+// send uploads content under the name f.
+func (r *resumingRig) send(link *uplink, cid storage.CID, data []byte) error {
+	c, err := client.New(r.URLs(), r.key, time.Minute)
+	if err != nil {
+		return err
+	}
+	link.next = r.Transport()
+	c = c.Through(func(http.RoundTripper) http.RoundTripper { return link })
+	_, err = c.Send(r.t.Context(), client.Upload{CID: cid, Content: bytes.NewReader(data), Days: 30, Filename: "f"})
+	return err
+}
+
+func TestSimVanishedUploadBeginsAgainOnce(t *testing.T) {
+	simulateResuming(t, 17<<20, func(r *resumingRig) {
+		deleting := func(times int64) *uplink {
+			var deleted atomic.Int64
+			return &uplink{onRead: func(request *http.Request, _ int64) {
+				if deleted.Load() == times {
+					return
+				}
+				if a, _ := r.Client(1, r.key).Do(http.MethodDelete, request.URL.Path, nil, nil); a.Status == http.StatusNoContent {
+					deleted.Add(1)
+				}
+			}}
+		}
+		if err := r.send(deleting(2), r.cid, r.data); err == nil || !strings.Contains(err.Error(), "No such upload") {
+			r.t.Errorf("the error is %v", err)
+		}
+		r.mustPut(deleting(1), 2*len(r.data))
+		r.mustBeStoredAndChargedOnce(1)
+	})
+}
+
+func TestSimRunningUploadOfTheSameNameIsKept(t *testing.T) {
+	simulateResuming(t, resumedBytes, func(r *resumingRig) {
+		other := content(2, 16<<20)
+		sendOther := sync.OnceValue(func() error { return r.send(&uplink{}, storage.SumCID(other), other) })
+		link := &uplink{onRead: func(_ *http.Request, offset int64) {
+			if offset >= 20<<20 {
+				_ = sendOther() // checked below
+			}
+		}}
+		if err := errors.Join(r.send(link, r.cid, r.data), sendOther()); err != nil || link.sent.Load() > resumedBytes {
+			r.t.Errorf("%d bytes were sent: %v", link.sent.Load(), err)
+		}
+	})
+}
+
+func TestSimTruncatedContentLeavesNoUpload(t *testing.T) {
+	simulateResuming(t, resumedBytes, func(r *resumingRig) {
+		if err := r.send(&uplink{}, r.cid, r.data[:10<<20]); !errors.Is(err, client.ErrChanged) {
+			r.t.Errorf("the error is %v", err)
+		}
 		r.mustHaveNoUnfinishedUpload()
 	})
 }

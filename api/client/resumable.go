@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"time"
@@ -13,28 +14,31 @@ import (
 )
 
 const (
-	uploadsPath = "/api/uploads"
+	uploadsPath    = "/api/uploads"
+	uploadPagesMax = 10 // an account has at most 1,000 unfinished uploads
 
 	// A chunk is the whole rest of the content, which is fastest. But a proxy that buffers requests passes on nothing of one
 	// that breaks, so each chunk without any effect divides the size of the next.
 	chunkDivisor = 4
 	chunkMin     = 1 << 20
 
-	// attemptIdleMin exceeds the pauses of a node that waits for its disks or for a leader.
-	attemptIdleMin = 10 * time.Second
+	// attemptIdleFloor exceeds the pauses of a node that waits for its disks or for a leader.
+	attemptIdleFloor = 10 * time.Second
 )
 
 // errNotResumable means that nothing was charged, and that the content must be sent in a single request. That request
 // needs less quota and disk space, and its error is the one to report.
 var errNotResumable = errors.New("the server does not take a resumable upload")
 
-// errNoSpaceForPieces is errNotResumable after a lack of quota or disk space, which the upload's own pieces may have caused.
+// errNoSpaceForPieces is errNotResumable after a lack of quota or disk space, which released pieces may have caused.
 var errNoSpaceForPieces = fmt.Errorf("%w: it lacks the space", errNotResumable)
 
 // resumableUpload is the server's description of an upload.
 type resumableUpload struct {
 	ID           string    `json:"id"`
+	CID          string    `json:"cid"`
 	Offset       int64     `json:"offset"`
+	Receiving    bool      `json:"receiving"`
 	Days         int       `json:"retention_days"`
 	Filename     string    `json:"filename"`
 	ContentType  string    `json:"content_type"`
@@ -49,6 +53,18 @@ func (r resumableUpload) hasTermsOf(u Upload) bool {
 	return r.Days == u.Days && r.Filename == u.Filename && r.ContentType == "" && hasSameLimit
 }
 
+// isSupersededBy reports whether r is an interrupted attempt to store u's name or content. One that is receiving bytes, or
+// has none yet, belongs to a concurrent call. One without a CID or with a type belongs to another kind of client.
+func (r resumableUpload) isSupersededBy(u Upload) bool {
+	isInterrupted := r.Offset > 0 && !r.Receiving
+	isFromThisClient := r.CID != "" && r.ContentType == ""
+	hasSameName := r.Filename != "" && r.Filename == u.Filename
+	if r.CID == u.CID.String() {
+		return isInterrupted && isFromThisClient && !r.hasTermsOf(u)
+	}
+	return isInterrupted && isFromThisClient && hasSameName
+}
+
 // resumption sends one upload with the tus protocol. Unlike [Client.Do], it does not repeat a failed request, but asks
 // the next node how to continue.
 type resumption struct {
@@ -58,6 +74,7 @@ type resumption struct {
 	known       resumableUpload // its ID is "" until the upload is found or begun
 	isStale     bool            // the server must be asked before the next chunk
 	isInherited bool            // an earlier call began the upload
+	hasLostOne  bool            // an upload that this call began has vanished
 	chunkMax    int64
 	failedAt    int64 // offset of the last chunk if that has failed, or else -1
 }
@@ -105,13 +122,11 @@ func (r *resumption) step(ctx context.Context) error {
 
 // findOrBegin continues the most advanced upload with the same terms, which may be one whose response was lost.
 func (r *resumption) findOrBegin(ctx context.Context) error {
-	var page struct {
-		Items []resumableUpload `json:"items"`
-	}
-	if err := r.attempt(ctx, Request{Method: http.MethodGet, Path: uploadsPath + "?limit=100&cid=" + r.u.CID.String()}, &page); err != nil {
+	sameContent, err := r.list(ctx, url.Values{"cid": {r.u.CID.String()}})
+	if err != nil {
 		return err
 	}
-	for _, found := range page.Items {
+	for _, found := range sameContent {
 		if found.hasTermsOf(r.u) && (r.known.ID == "" || found.Offset > r.known.Offset) {
 			r.known = found
 		}
@@ -121,10 +136,46 @@ func (r *resumption) findOrBegin(ctx context.Context) error {
 	if r.isInherited {
 		return nil
 	}
+	if !r.hasLostOne { // otherwise two calls could keep deleting each other's uploads
+		r.deleteSuperseded(ctx, sameContent)
+	}
 
 	begin := Request{Method: http.MethodPost, Path: withQuery(uploadsPath, r.u.query()), Header: r.u.header()}
 	begin.Header["Upload-Length"] = strconv.FormatInt(r.u.CID.Size(), 10)
 	return r.fetchState(ctx, begin)
+}
+
+// list returns the unfinished uploads that a query selects.
+func (r *resumption) list(ctx context.Context, query url.Values) (all []resumableUpload, err error) {
+	query.Set("limit", "100")
+	for range uploadPagesMax {
+		var page struct {
+			Items []resumableUpload `json:"items"`
+			Next  string            `json:"next_cursor"`
+		}
+		if err := r.attempt(ctx, Request{Method: http.MethodGet, Path: withQuery(uploadsPath, query)}, &page); err != nil {
+			return nil, err
+		}
+		all = append(all, page.Items...)
+		if page.Next == "" {
+			break
+		}
+		query.Set("cursor", page.Next)
+	}
+	return all, nil
+}
+
+// deleteSuperseded frees the quota that earlier attempts hold. What it fails to delete expires.
+func (r *resumption) deleteSuperseded(ctx context.Context, sameContent []resumableUpload) {
+	candidates, err := r.list(ctx, url.Values{})
+	if err != nil { // an upload-only key can list only by CID
+		candidates = sameContent
+	}
+	for _, old := range candidates {
+		if old.isSupersededBy(r.u) {
+			_ = r.attempt(ctx, Request{Method: http.MethodDelete, Path: uploadsPath + "/" + old.ID}, nil)
+		}
+	}
 }
 
 func (r *resumption) path() string { return uploadsPath + "/" + r.known.ID }
@@ -183,7 +234,7 @@ var errAttemptIdle = fmt.Errorf("the node has stopped responding: %w", context.D
 func (r *resumption) attempt(ctx context.Context, request Request, v any) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	limit := newWaitLimit(max(min(r.c.Timeout/2, responseWithin), attemptIdleMin), func() { cancel(errAttemptIdle) })
+	limit := newWaitLimit(max(min(r.c.Timeout/2, responseWithin), attemptIdleFloor), func() { cancel(errAttemptIdle) })
 	defer limit.stop()
 
 	if request.Header == nil {
@@ -207,13 +258,21 @@ func (r *resumption) prepareRetry(ctx context.Context, err error) error {
 	switch {
 	case !isFinal, e.isTransient():
 		return nil
+	case errors.Is(err, ErrChanged):
+		return r.abort(ctx, err, err)
 	case e.Status == 0:
 		return err
+	case r.known.ID == "" && e.code == errcode.InsufficientStorage:
+		return errNoSpaceForPieces
 	case r.known.ID == "":
 		return errNotResumable
 	case r.isInherited && e.hasEndedUpload():
 		// The earlier call may have sent other bytes, or begun at another price.
-		r.known = resumableUpload{}
+		r.known, r.failedAt = resumableUpload{}, -1
+		return nil
+	case e.code == errcode.NotFound && !r.hasLostOne:
+		// A piece was lost, a standby has taken over, or another client has deleted the upload.
+		r.known, r.failedAt, r.hasLostOne = resumableUpload{}, -1, true
 		return nil
 	case e.code == errcode.InsufficientStorage:
 		// Kept pieces would fill the quota for days, and those of two uploads could keep both from finishing.

@@ -70,7 +70,7 @@ func (c *Client) Reuse(ctx context.Context, u Upload) (result Uploaded, reused b
 }
 
 // Send uploads content, and the account is charged once. A large upload continues where it broke, on any node, and also
-// continues an unfinished upload of an earlier process.
+// continues an unfinished upload of an earlier process. If it cannot, it deletes the interrupted uploads of its name or content.
 func (c *Client) Send(ctx context.Context, u Upload) (Uploaded, error) {
 	if u.CID.Size() < resumableFrom {
 		return c.sendWhole(ctx, u)

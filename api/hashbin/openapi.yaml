@@ -1077,7 +1077,7 @@ paths:
       operationId: beginResumableUpload
       tags: [content]
       summary: Begin a resumable upload with tus 1.0 (extension)
-      description: Checks the size, the price and the quota. X-Content-Hash is optional. An empty upload is finished immediately.
+      description: Checks the size, the price, the quota and the disk space. X-Content-Hash is optional. An empty upload is finished immediately.
       security: [{bearer: []}, {apiKey: []}]
       parameters:
         - $ref: '#/components/parameters/tusResumable'
@@ -2569,6 +2569,7 @@ components:
         filename: {type: string, nullable: true}
         content_type: {type: string, nullable: true}
         max_cost_cents: {type: integer, format: int64, nullable: true}
+        receiving: {type: boolean, description: "Present while a request is adding bytes, and after the failure of its node"}
         result: {$ref: '#/components/schemas/Upload'}
     ResumableUploads:
       type: object

@@ -271,6 +271,7 @@ type resumableJSON struct {
 	Filename    *string      `json:"filename"`
 	ContentType *string      `json:"content_type"`
 	CostMax     *int64       `json:"max_cost_cents"`
+	Receiving   bool         `json:"receiving,omitempty"`
 	Result      *uploadJSON  `json:"result,omitempty"`
 }
 
@@ -278,7 +279,7 @@ func renderResumable(u meta.Upload) resumableJSON {
 	terms := u.Resumable.Terms
 	shown := resumableJSON{
 		ID: u.ID, Length: terms.Length, Offset: u.Resumable.Offset, ExpiresAt: rest.FormatTime(u.Expires), CID: terms.CID, Days: terms.Days,
-		Filename: web.OrNull(terms.Filename), ContentType: web.OrNull(terms.ContentType), CostMax: terms.CostMax,
+		Filename: web.OrNull(terms.Filename), ContentType: web.OrNull(terms.ContentType), CostMax: terms.CostMax, Receiving: u.Resumable.Receiving,
 	}
 	if u.Resumable.IsFinished() {
 		shown.Result = new(renderUpload(*u.Resumable.Result))
