@@ -49,7 +49,7 @@ func (removalJob) transferBytes() int64 { return 0 }
 
 // RmCommand returns the command "rm".
 func RmCommand() *cobra.Command {
-	var recursive bool
+	var recursive, unfinished bool
 	cmd := &cobra.Command{
 		Use:   "rm WHAT...",
 		Short: "Remove your files, folders, pastes or short links",
@@ -62,7 +62,10 @@ pass its delete URL, or its ordinary URL if it belongs to your account. If any o
 does not exist or is not yours, nothing is removed.
 
 "ringbin undo" brings back your files and pastes for a day, unless the operator has changed
-that. Short links, and pastes that you remove by their delete URL, do not come back.`,
+that. Short links, and pastes that you remove by their delete URL, do not come back.
+
+An interrupted "ringbin put" leaves an unfinished upload, which counts toward your quota
+until it expires. "ringbin rm --unfinished ." removes all of them, and no stored file.`,
 	}
 
 	o := cli.AddClientFlags(cmd)
@@ -71,8 +74,14 @@ that. Short links, and pastes that you remove by their delete URL, do not come b
 	cmd.ValidArgsFunction = o.RemoteCompletion(o.AccountClient, true, completeContentNames)
 	cmd.Flags().BoolVarP(&recursive, "recursive", "r", false, "remove folders with all their files")
 	cli.IgnoreEnvironment(cmd.Flags(), "recursive")
+	cmd.Flags().BoolVar(&unfinished, "unfinished", false, "remove only the unfinished uploads of these names, folders or CIDs")
+	cli.IgnoreEnvironment(cmd.Flags(), "unfinished")
 
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if unfinished {
+			return removeUnfinished(o, args)
+		}
+
 		jobs, err := planRemovals(o, args, recursive)
 		if err != nil {
 			return err
@@ -155,7 +164,7 @@ func planRemovals(o *cli.ClientOptions, args []string, recursive bool) (jobs []r
 		t, err := resolveOperandAmong(o, arg, removableFiles)
 		switch {
 		case err != nil:
-			return nil, err
+			return nil, mentionUnfinished(o, arg, err)
 		case t.folder && !recursive:
 			return nil, exitcode.Usagef("%q is a folder with %s: give -r to remove them", arg, formatFileCount(len(t.files)))
 		case t.files != nil:
