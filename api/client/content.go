@@ -23,7 +23,7 @@ func (c *Client) Put(ctx context.Context, content io.ReaderAt, days int) (storag
 	if err != nil {
 		return storage.CID{}, fmt.Errorf("read the content to upload: %w", err)
 	}
-	stored, err := c.reuseOrSend(ctx, Upload{CID: cid, Content: content, Days: days})
+	stored, err := c.Store(ctx, Upload{CID: cid, Content: content, Days: days})
 	if err != nil {
 		return storage.CID{}, fmt.Errorf("upload %s: %w", cid, err)
 	}
@@ -33,7 +33,8 @@ func (c *Client) Put(ctx context.Context, content io.ReaderAt, days int) (storag
 	return cid, nil
 }
 
-func (c *Client) reuseOrSend(ctx context.Context, u Upload) (Uploaded, error) {
+// Store is [Client.Send], but first tries [Client.Reuse] for large content.
+func (c *Client) Store(ctx context.Context, u Upload) (Uploaded, error) {
 	if u.CID.Size() >= ReuseFrom {
 		if stored, reused, err := c.Reuse(ctx, u); reused || err != nil {
 			return stored, err

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"net/http"
@@ -50,11 +51,11 @@ type resumableUpload struct {
 func (r resumableUpload) hasTermsOf(u Upload) bool {
 	hasSameLimit := r.MaxCostCents == nil && u.MaxCostCents == nil ||
 		r.MaxCostCents != nil && u.MaxCostCents != nil && *r.MaxCostCents == *u.MaxCostCents
-	return r.Days == u.Days && r.Filename == u.Filename && r.ContentType == "" && hasSameLimit
+	return r.Days == u.Days && r.Filename == u.Filename && r.ContentType == u.ContentType && hasSameLimit
 }
 
 // isSupersededBy reports whether r is an interrupted attempt to store u's name or content. One that is receiving bytes, or
-// has none yet, belongs to a concurrent call. One without a CID or with a type belongs to another kind of client.
+// has none yet, belongs to a concurrent call. One without a CID or with a type may belong to another kind of client.
 func (r resumableUpload) isSupersededBy(u Upload) bool {
 	isInterrupted := r.Offset > 0 && !r.Receiving
 	isFromThisClient := r.CID != "" && r.ContentType == ""
@@ -142,6 +143,9 @@ func (r *resumption) findOrBegin(ctx context.Context) error {
 
 	begin := Request{Method: http.MethodPost, Path: withQuery(uploadsPath, r.u.query()), Header: r.u.header()}
 	begin.Header["Upload-Length"] = strconv.FormatInt(r.u.CID.Size(), 10)
+	if r.u.ContentType != "" {
+		begin.Header["Upload-Metadata"] = "filetype " + base64.StdEncoding.EncodeToString([]byte(r.u.ContentType))
+	}
 	return r.fetchState(ctx, begin)
 }
 

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -32,12 +33,15 @@ const (
 	piecesErasedPoll   = 2 * time.Second
 )
 
+const monthDays = 30
+
 // Upload is content to store through HashBin.
 type Upload struct {
 	CID          storage.CID
 	Content      io.ReaderAt // only the CID's size is read
 	Days         int
 	Filename     string // "": none
+	ContentType  string // "": the node detects it; not multipart/form-data, which it would parse
 	MaxCostCents *int64 // nil: any price
 	// Progress, if not nil, is called with the position in the content up to which it was sent. The position falls if bytes
 	// must be sent again. Calls can be concurrent.
@@ -110,8 +114,12 @@ func mayFitLater(err error) bool {
 
 // sendWhole uploads content in a single request.
 func (c *Client) sendWhole(ctx context.Context, u Upload) (result Uploaded, err error) {
-	r := Request{Method: http.MethodPost, Path: withQuery("/api/content", u.query()), Header: u.header(), Write: true, Body: u.body(0, u.CID.Size())}
-	r.Header["Content-Type"] = "application/octet-stream"
+	query := u.query()
+	if u.ContentType != "" { // only HashBin's second form of upload declares a type
+		query.Set("retention_months", strconv.Itoa(u.Days/monthDays))
+	}
+	r := Request{Method: http.MethodPost, Path: withQuery("/api/content", query), Header: u.header(), Write: true, Body: u.body(0, u.CID.Size())}
+	r.Header["Content-Type"] = cmp.Or(u.ContentType, "application/octet-stream")
 	if u.CID.Size() >= ExpectFrom {
 		r.Header["Expect"] = "100-continue"
 	}

@@ -2,17 +2,21 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"net/http"
+	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/iotest"
 
 	"ringbin/cluster"
 	"ringbin/cmd/internal/exitcode"
 	"ringbin/node"
+	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
@@ -53,6 +57,38 @@ func TestImportLeavesExistingItems(t *testing.T) { //nolint:paralleltest // whol
 	same(t, "expiry", to.ask("s3", "HEAD /shared/passport", "").Header.Get("X-Amz-Expiration"), "")
 	same(t, "versioning", strings.Contains(to.ask("s3", "GET /shared?versioning", "").Body, "Enabled"), false)
 	same(t, "the imported object", to.ask("s3", "GET /shared/logo", "").Body, "second")
+}
+
+// TestImportOverBreakingLink: a large file resumes, and each file keeps its type and is charged once.
+func TestImportOverBreakingLink(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	testenv.Long(t)
+	from, to, dir := startHost(t, 100), startHost(t, 100), t.TempDir()
+	files := map[string]string{"small": long("small"), "large": strings.Repeat("0123456789abcdef", 20<<16)}
+	for name, content := range files {
+		from.must("hashbin", "POST /api/content?retention_months=2&filename="+name, content, "Content-Type", "text/csv; charset=utf-8")
+	}
+	runTransfer(t, exitcode.OK, from.user, "export", dir)
+
+	const breakAfter = 8 << 20
+	link := newFaultyProxy(to)
+	link.on(".", func(w http.ResponseWriter, r *http.Request, pass func() *httptest.ResponseRecorder) {
+		if r.ContentLength <= breakAfter {
+			relay(w, pass())
+			return
+		}
+		r.Body = io.NopCloser(io.MultiReader(io.LimitReader(r.Body, breakAfter), iotest.ErrReader(io.ErrUnexpectedEOF)))
+		pass()
+		panic(http.ErrAbortHandler)
+	})
+	report, _ := runTransfer(t, exitcode.OK, []string{"--url=" + link.url, to.user[1]}, "import", dir)
+
+	same(t, "the reported cost", report.CostCents, int64(2))
+	same(t, "the balance", ringbin(t, "", append([]string{"balance"}, to.user...)...), "$0.98")
+	for name, content := range files {
+		got := to.ask("", "GET /"+storage.SumCID([]byte(content)).String(), "")
+		same(t, "the content of "+name, got.Body == content, true)
+		contains(t, ringbin(t, "", append([]string{"stat", name}, to.user...)...), "text/csv; charset=utf-8")
+	}
 }
 
 // TestInterruptedImport: a blocked bucket is never public, and a resumed import still applies the settings.

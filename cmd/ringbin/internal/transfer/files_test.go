@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -74,7 +75,9 @@ type newHost struct {
 func (h *newHost) respond(w http.ResponseWriter, r *http.Request, _ int) {
 	switch query := r.URL.Query(); {
 	case r.Method == http.MethodPost:
-		if h.months = append(h.months, query.Get("retention_months")); h.nameless {
+		days, _ := strconv.Atoi(r.Header.Get("X-Retention-Days"))
+		h.months = append(h.months, strconv.Itoa(days/monthDays))
+		if h.nameless {
 			query.Del("filename")
 		}
 		fmt.Fprintf(w, `{"filename":%q}`, query.Get("filename"))

@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -426,26 +425,31 @@ func (im *importer) putFile(ctx context.Context, c *client.Client, e entry) erro
 	if err := im.dir.verifyFile(e); err != nil {
 		return err
 	}
-	query := url.Values{"retention_months": {strconv.Itoa(im.retentionMonths(e))}, "max_cost_cents": {strconv.FormatInt(im.uploadCostCents(e), 10)}}
-	if e.Name != "" {
-		query.Set("filename", e.Name)
-	}
-	header := map[string]string{"X-Content-Hash": e.CID.String()}
+	upload := client.Upload{CID: e.CID, Days: im.retentionMonths(e) * monthDays, Filename: e.Name, MaxCostCents: new(im.uploadCostCents(e))}
 	// An upload that the account already has keeps its type. The node would parse a multipart body as a form.
 	if _, held := im.held[e.CID]; !held && !strings.HasPrefix(e.ContentType, "multipart/form-data") {
-		header["Content-Type"] = e.ContentType
+		upload.ContentType = e.ContentType
 	}
-	response, err := callJSON[struct {
-		Cents    int64 `json:"cost_cents"`
-		Filename string
-	}](ctx, c, client.Request{
-		Method: http.MethodPost, Path: "/api/content?" + query.Encode(), Write: true, Header: header, Body: im.dir.requestBody(nil, e, 0, e.CID.Size()),
-	})
+
+	upload.Content = strings.NewReader("")
+	if e.CID.Size() > 0 { // an empty folder has no file
+		file, err := im.dir.root.Open(e.Path)
+		if err != nil {
+			return skipItemError("%w", err)
+		}
+		defer func() { _ = file.Close() }() // it was only read
+		upload.Content = file
+	}
+
+	stored, err := c.Store(ctx, upload)
+	if err != nil {
+		return err
+	}
 	im.mu.Lock()
 	defer im.mu.Unlock()
-	im.report.CostCents += response.Cents
-	if err == nil && response.Filename != e.Name {
+	im.report.CostCents += stored.CostCents
+	if stored.Filename != e.Name {
 		return skipItemError("it is stored without its name. %s", oldnodes.Advice(c.URL()))
 	}
-	return err
+	return nil
 }
