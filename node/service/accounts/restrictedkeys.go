@@ -55,7 +55,7 @@ func (c Caller) HideAccount(err error) error {
 		hidden.Text = "The account's balance does not cover the upload: ask its owner for a deposit"
 	case e.Kind == storage.KindFull && e.Details["reason"] != nil:
 		hidden.Details = map[string]any{"reason": e.Details["reason"]}
-		hidden.Text = "The account's quota does not allow the upload: ask its owner to delete something"
+		hidden.Text = `The account's quota does not allow the upload: ask its owner to delete something, or to run "ringbin rm --unfinished ."`
 	default:
 		return err
 	}
