@@ -16,7 +16,7 @@ func TestDocument(t *testing.T) {
 		"Entry.cid", "Cluster.last_backup", "Cluster.followers", "Follower.reaches", "Follower.standby", "Cluster.handover", "Handover.successor",
 		"LastBackup.target", "Credential.buckets", "Member.silent_since", "Member.replace", "Member.certificate_ends", "Member.backup_read",
 		"Item.filename", "Item.more_filenames", "Upload.filename", "Upload.former_cid", "UploadSecondForm.filename", "UploadSecondForm.former_cid",
-		"ResumableUpload.result", "Item.renewal_days", "Item.renewal_unpaid", "Item.kept_while_lost",
+		"ResumableUpload.result", "ResumableUpload.receiving", "Item.renewal_days", "Item.renewal_unpaid", "Item.kept_while_lost",
 		"EventTarget.paused", "EventTarget.accounts", "EventTarget.overtaking",
 		"LostContent.id", "LostContent.bucket", "LostContent.key", "LostContent.version", "LostContent.account", "LostContent.email", "LostContent.part",
 		"Account.contents", "Account.deletion_grace_seconds", "AccountRestore.keep_remaining", "BucketDetails.account_email",
