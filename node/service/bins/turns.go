@@ -10,7 +10,7 @@ import (
 	"ringbin/storage"
 )
 
-// Turns keep updates that depend on a bin's revision from racing, so that none stores its record in vain or loses every
+// Turns keep updates that depend on a bin's revision from racing, so that none stores a refused record or loses every
 // race. They only save work: Apply checks the revision, so an update may proceed without its turn or outlast it.
 const (
 	turnMax     = 3 * time.Second // a turn ends after this time, because its holder may be dead

@@ -396,7 +396,7 @@ func startEarlyCopy(ctx context.Context, in *Incoming) *earlyCopy {
 }
 
 // Write implements io.Writer. The pieces can replace a failed copy, so it fails only if the owners lack the space for the
-// content. Further pieces would then fill their disks in vain.
+// content. Further pieces would then only fill their disks.
 func (e *earlyCopy) Write(p []byte) (int, error) {
 	if _, err := e.body.Write(p); storage.KindOf(err) == storage.KindFull {
 		return len(p), err
