@@ -198,9 +198,13 @@ func (c *codedProcesses) loseDrives(pair [2]int) {
 			_, err := c.p.Run(d/3, "drive", "add", all[d], "--min-free", "1", "--same-volume")
 			c.must(err)
 		}
-		// Its exit status reports the drives that are gone. The wait for the new ones shows whether it worked.
-		_, _ = c.p.Run(0, "drive", "list", "--url", "http://"+c.p.Addr(0), "--admin-token", c.p.OperatorToken())
+		c.testDrives()
 	}})
+}
+
+// testDrives makes all nodes test their drives. Its caller's wait shows whether that has worked.
+func (c *codedProcesses) testDrives() {
+	_, _ = c.p.Run(0, "drive", "list", "--url", "http://"+c.p.Addr(0), "--admin-token", c.p.OperatorToken()) // it fails if a drive is gone
 }
 
 // removeDirectory removes a drive in an instant, as a failure does.
@@ -275,6 +279,9 @@ func (c *codedProcesses) waitForReport(through int, loss codedLoss) (report stri
 		shown := margin == c.scheme.Parity()-2 && noMargin == (margin == 0)
 		if len(loss.nodes) == 0 {
 			shown = c.showsLostDrives(s)
+			if !shown {
+				c.testDrives() // no read touches a drive that has only parity or no shard, so it is idle (I18)
+			}
 		}
 		if err != nil || !shown || len(reasons) == 0 {
 			return fmt.Sprintf("%s: %v", report, errors.Join(err, healthErr))
