@@ -58,7 +58,10 @@ func parseReleased(file string) (*txtar.Archive, error) {
 	}
 	path := filepath.ToSlash(file)
 	name := strings.Replace(path[strings.LastIndex(path, "/api/")+len("/api/"):], "/testdata/", "/", 1)
-	return applyCorrections(name, separateCORSLists.ReplaceAll(b, []byte("$1: <text>")), Corrections)
+	if !strings.HasPrefix(name, "s3/") { // its lists are the rules of a bucket
+		b = separateCORSLists.ReplaceAll(b, []byte("$1: <text>"))
+	}
+	return applyCorrections(name, b, Corrections)
 }
 
 func applyCorrections(name string, b []byte, all []Correction) (*txtar.Archive, error) {
