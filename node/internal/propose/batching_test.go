@@ -23,12 +23,17 @@ const (
 	appendTakes = 5 * time.Millisecond   // appending an entry and applying it on all nodes
 	blobTakes   = 5 * time.Millisecond   // work of a client before each command
 	wireTakes   = 200 * time.Microsecond // one way of a batch or its answer
-	lasts       = 400 * time.Millisecond // the whole run
+	lasts       = 400 * time.Millisecond // the shortest run
+	requestsMin = 100                    // about so many of each client, so that its start does not decide the mean
 	leaderOfAll = storage.NodeID("n0")   // the leader
 	term        = uint64(1)              // its term
 	clientsMany = 64                     // on all nodes together
 	wantEntry   = 24                     // commands in an entry
 )
+
+// tieBreak keeps a command from arriving in the same virtual instant as another event, where the scheduler would decide
+// whether the two overlap.
+const tieBreak = 101 * time.Nanosecond
 
 // slowLog is one node's view of a log that takes time for each entry.
 type slowLog struct {
@@ -119,12 +124,12 @@ func TestEntriesFill(t *testing.T) {
 				var mu sync.Mutex // protects the variables below
 				var slowest, total time.Duration
 				requests := 0
-				end := time.Now().Add(lasts)
+				end := time.Now().Add(max(lasts, requestsMin*c.think))
 				for i := range c.clients {
 					clients.Go(func() {
 						time.Sleep(time.Duration(i) * appendTakes / time.Duration(c.clients)) // not in step at first
 						for request := 0; time.Now().Before(end); request++ {
-							time.Sleep(c.think)
+							time.Sleep(c.think + time.Duration(i+1)*tieBreak)
 							began := time.Now()
 							mustPropose(t, all[c.node(i, request)%len(all)], meta.Tick{})
 							took := time.Since(began)
