@@ -281,6 +281,22 @@ func TestInterruptedUploadMayBeStored(t *testing.T) {
 	}
 }
 
+// TestRemovingAnUploadThatHasJustFinished must fail, because the content is now stored and charged.
+func TestRemovingAnUploadThatHasJustFinished(t *testing.T) {
+	t.Parallel()
+	url := serverOf(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodDelete {
+			http.Error(w, `{"error":"The upload is finished and paid for","code":"conflict"}`, http.StatusConflict)
+			return
+		}
+		_, _ = io.WriteString(w, `{"items":[{"id":"a","filename":"film.mkv","offset":1}],"next_cursor":null}`)
+	})
+	code, _, problems := failing("rm", "--unfinished", "film.mkv", "--key=hb_live_"+strings.Repeat("a", 32), url)
+	if code == exitcode.OK || !strings.Contains(problems, "film.mkv: The upload is finished") {
+		t.Errorf("exit code %d: %s", code, problems)
+	}
+}
+
 // TestKeyOfAPasteIsNoName gives the link of an encrypted paste without its scheme.
 func TestKeyOfAPasteIsNoName(t *testing.T) {
 	t.Parallel()

@@ -33,9 +33,12 @@ func (u unfinishedUpload) isSelectedBy(arg string) bool {
 	return arg != "" && (arg == "." || arg == u.CID || name == u.Filename || strings.HasPrefix(u.Filename, name+"/"))
 }
 
+func (u unfinishedUpload) label() string {
+	return cli.SanitizeForTerminal(cmp.Or(u.Filename, u.CID, u.ID))
+}
+
 func (u unfinishedUpload) print(w io.Writer) {
-	label := cmp.Or(u.Filename, u.CID, u.ID)
-	_, _ = fmt.Fprintf(w, "removed the unfinished upload of %s (%s)\n", cli.SanitizeForTerminal(label), humanize.IBytes(uint64(u.Offset)))
+	_, _ = fmt.Fprintf(w, "removed the unfinished upload of %s (%s)\n", u.label(), humanize.IBytes(uint64(u.Offset)))
 }
 
 var errUnfinishedNeedsFullKey = exitcode.Attach(exitcode.Denied, errors.New("unfinished: needs a full-access key of the account"))
@@ -73,12 +76,11 @@ func removeUnfinished(o *cli.ClientOptions, args []string) error {
 			continue
 		}
 		err := c.Call(o.Cmd.Context(), http.MethodDelete, uploadsPath+"/"+u.ID, nil, nil)
-		hasJustEnded := cli.HasStatus(err, http.StatusNotFound) || cli.HasStatus(err, http.StatusConflict)
-		if hasJustEnded {
+		if cli.HasStatus(err, http.StatusNotFound) { // it has just expired, or was deleted
 			continue
 		}
 		if err != nil {
-			return err
+			return fmt.Errorf("%s: %w", u.label(), err)
 		}
 		if err := cli.PrintResult(o.Cmd, u, u.print); err != nil {
 			return err
