@@ -59,8 +59,8 @@ func (c *call) patchBin() error {
 	return c.respondToUpdate(made.record, made.update, err)
 }
 
-// expectPatchMemory announces the copies of size bytes that a patch keeps while it waits for its turn. They must leave room
-// for the merge of the patch whose turn it is, whose record may have any size by then.
+// expectPatchMemory announces the copies of size bytes that a patch keeps while it waits for its turn. They must leave enough
+// memory for the merge of the patch whose turn it is, whose record may have any size by then.
 func (c *call) expectPatchMemory(size, copies int64) {
 	if size > fairshare.Allowance {
 		fairshare.Expect(c.r.Context(), copies*size+mergeCopies*c.settings.RecordMaxBytes)

@@ -203,7 +203,7 @@ func (s *State) findReplay(r *retry) (*Replay, error) {
 	return first, nil
 }
 
-// checkNotRevoked stands in for Apply, which a replay does not pass. The node may have authenticated the request before
+// checkNotRevoked repeats the check of Apply, which a replay skips. The node may have authenticated the request before
 // it learnt of the revocation.
 func (s *State) checkNotRevoked(keyID string) error {
 	if keyID == "" {

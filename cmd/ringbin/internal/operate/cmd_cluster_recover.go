@@ -77,7 +77,7 @@ func printRecovery(w io.Writer, r offline.RecoverReport) {
 	line("            any later changes are lost, and this node has no record of them")
 	if r.JournalDamage != "" {
 		line("            the Raft log's journal is damaged, and may have had later ones: %s", r.JournalDamage)
-		line("            the recovery keeps a copy of the damaged file in the folder raft")
+		line("            if the file exists, the recovery keeps a copy of it in the folder raft")
 	}
 	if r.Unapplied > 0 {
 		line("            the last %d entries were not known to be committed, and are now treated as committed", r.Unapplied)
