@@ -55,11 +55,12 @@ type Value struct{ Text, Source string }
 type translation struct {
 	Container
 
-	plan     Plan
-	line     commandLine
-	env      map[string]string
-	used     map[string]bool
-	refusals []error
+	plan        Plan
+	line        commandLine
+	env         map[string]string
+	used        map[string]bool
+	absentFiles []string // that the dropped variables have named
+	refusals    []error
 }
 
 // Translate returns the plan for a container, or all reasons why there is none.
@@ -98,13 +99,17 @@ func (t *translation) chooseKey() {
 		{t.take("MINIO_ROOT_USER"), t.take("MINIO_ROOT_PASSWORD")},
 		{t.take("MINIO_ACCESS_KEY"), t.take("MINIO_SECRET_KEY")},
 	}
-	mounted := [2]Value{t.mountedSecret("access_key"), t.mountedSecret("secret_key")}
+	mounted := [2]Value{t.mountedSecret(imageUserFile), t.mountedSecret(imageKeyFile)}
 	namesFiles := t.env["MINIO_ROOT_PASSWORD_FILE"]+t.env["MINIO_SECRET_KEY_FILE"] != ""
 	if !namesFiles { // MinIO's image then prefers these secrets to the variables
 		pairs[0] = [2]Value{firstSet(mounted[0], pairs[0][0]), firstSet(mounted[1], pairs[0][1])}
 	}
 
 	pairs = slices.DeleteFunc(pairs, func(p [2]Value) bool { return p[0].Text+p[1].Text == "" })
+	if len(pairs) == 0 && t.lacksNamedPassword() {
+		t.refuse("MINIO_ROOT_PASSWORD_FILE or MINIO_SECRET_KEY_FILE: %s/secret_key does not exist. Mount it, or set MINIO_ROOT_USER and MINIO_ROOT_PASSWORD", secretsDir)
+		return
+	}
 	if len(pairs) == 0 {
 		t.plan.User.Text, t.plan.Password.Text, t.plan.IsDefaultKey = defaultCredential, defaultCredential, true
 		return

@@ -26,6 +26,15 @@ func translate(line string) (Plan, error) {
 	return Translate(c)
 }
 
+// The variables of a recent and of an early release of MinIO's image.
+const (
+	recentImage = "MINIO_ACCESS_KEY_FILE=access_key MINIO_SECRET_KEY_FILE=secret_key MINIO_ROOT_USER_FILE=access_key " +
+		"MINIO_ROOT_PASSWORD_FILE=secret_key MINIO_KMS_SECRET_KEY_FILE=kms_master_key MINIO_CONFIG_ENV_FILE=config.env " +
+		"MINIO_UPDATE_MINISIGN_PUBKEY=RWT MC_CONFIG_DIR=/tmp/.mc "
+	earlyImage = "MINIO_ACCESS_KEY_FILE=access_key MINIO_SECRET_KEY_FILE=secret_key " +
+		"MINIO_KMS_MASTER_KEY_FILE=kms_master_key MINIO_SSE_MASTER_KEY_FILE=sse_master_key "
+)
+
 func TestTranslated(t *testing.T) {
 	t.Parallel()
 	same := func(*Plan) {}
@@ -58,6 +67,15 @@ func TestTranslated(t *testing.T) {
 		{"MINIO_ACCESS_KEY_FILE=u MINIO_SECRET_KEY_FILE=p /run/secrets/u=ada /run/secrets/p=hush", key},
 		{"/run/secrets/access_key=ada /run/secrets/secret_key=hush", key},
 		{`MINIO_ROOT_USER=bob MINIO_CONFIG_ENV_FILE=/e /e=#~keys||export~MINIO_ROOT_USER=ada|MINIO_ROOT_PASSWORD="hush"`, key},
+		{recentImage, same},
+		{earlyImage, same},
+		{recentImage + "MINIO_ROOT_USER=ada MINIO_ROOT_PASSWORD=hush", key},
+		{earlyImage + "MINIO_ACCESS_KEY=ada MINIO_SECRET_KEY=hush", key},
+		{recentImage + "MINIO_ROOT_USER=ada MINIO_ROOT_PASSWORD_FILE=/p /p=hush", key},
+		{recentImage + "/run/secrets/access_key=ada /run/secrets/secret_key=hush", key},
+		{recentImage + "/access_key=ada /secret_key=hush", key},
+		{recentImage + "/config.env=MINIO_ROOT_USER=ada|MINIO_ROOT_PASSWORD=hush", key},
+		{"MINIO_ROOT_USER=ada MINIO_ROOT_PASSWORD=hush MINIO_ROOT_PASSWORD_FILE=secret_key", key},
 		{"MINIO_DOMAIN=S3.example", func(p *Plan) { p.Domain = "s3.example" }},
 		{"MINIO_DEFAULT_BUCKETS=one,two:download;six:none", func(p *Plan) { p.Buckets = []Bucket{{"one", false}, {"two", true}, {"six", false}} }},
 		{"MINIO_API_CORS_ALLOW_ORIGIN=http://a:1,https://b", func(p *Plan) { p.Origins = []string{"http://a:1", "https://b"} }},
@@ -96,6 +114,15 @@ func TestRefused(t *testing.T) {
 		{"MINIO_ROOT_USER_FILE=/u MINIO_ROOT_PASSWORD_FILE=/p", "MINIO_ROOT_PASSWORD_FILE"},
 		{"MINIO_ROOT_USER_FILE=/u MINIO_ROOT_PASSWORD_FILE=/u /u=|", "is empty"},
 		{"MINIO_CONFIG_ENV_FILE=/e", "MINIO_CONFIG_ENV_FILE"},
+		{"MINIO_ROOT_USER_FILE=access_key MINIO_ROOT_PASSWORD_FILE=secret_key", "secret_key does not exist"},
+		{recentImage + "MINIO_ROOT_USER=ada", "MINIO_ROOT_PASSWORD"},
+		{recentImage + "MINIO_ROOT_USER=ada MINIO_ROOT_PASSWORD=hush MINIO_ROOT_PASSWORD_FILE=p", "MINIO_ROOT_PASSWORD_FILE"},
+		{recentImage + "MINIO_ROOT_PASSWORD_FILE=/run/secrets/secret_key", "MINIO_ROOT_PASSWORD_FILE"},
+		{recentImage + "/run/secrets/access_key=ada /run/secrets/secret_key=|", "is empty"},
+		{recentImage + "MINIO_CONFIG_ENV_FILE=/etc/config.env", "MINIO_CONFIG_ENV_FILE"},
+		{recentImage + "MINIO_KMS_SECRET_KEY_FILE=mine", "no KMS"},
+		{recentImage + "/kms_master_key=hush", "no KMS"},
+		{earlyImage + "/run/secrets/sse_master_key=hush", "no KMS"},
 		{"/config.env=hush", "line 1"},
 		{"/config.env=MINIO_WORM=on", "MINIO_WORM"},
 		{"MINIO_DEFAULT_BUCKETS=one:public", "anonymous writes"},
@@ -106,6 +133,12 @@ func TestRefused(t *testing.T) {
 		{"MINIO_IDENTITY_LDAP_SERVER_ADDR=hush", "external identities"},
 		{"MINIO_POLICY_PLUGIN_URL=hush", "external service"},
 		{"MINIO_AUDIT_WEBHOOK_ENABLE_A=on", "RINGBIN_AUDIT_LOG"},
+		{"MINIO_AUDIT_WEBHOOK_ENABLE=off MINIO_AUDIT_WEBHOOK_ENABLE_A=on", "MINIO_AUDIT_WEBHOOK_ENABLE_A:"},
+		{"MINIO_AUDIT_WEBHOOK_ENABLE_B=off MINIO_AUDIT_WEBHOOK_ENABLE_A_B=on", "MINIO_AUDIT_WEBHOOK_ENABLE_A_B:"},
+		{"MINIO_AUDIT_WEBHOOK_ENABLE=off MINIO_AUDIT_KAFKA_BROKERS=hush", "MINIO_AUDIT_KAFKA_BROKERS"},
+		{"MINIO_IDENTITY_OPENID_ENABLE=off MINIO_IDENTITY_OPENID_CONFIG_URL_A=hush", "MINIO_IDENTITY_OPENID_CONFIG_URL_A"},
+		{"MINIO_IDENTITY_OPENID_ENABLE_A=off MINIO_IDENTITY_OPENID_CONFIG_URL=hush", "MINIO_IDENTITY_OPENID_CONFIG_URL"},
+		{"MINIO_POLICY_PLUGIN_ENABLE=off MINIO_POLICY_PLUGIN_URL=hush", "MINIO_POLICY_PLUGIN_URL"},
 		{"MINIO_API_ROOT_ACCESS=off", "root key"},
 		{"MINIO_DISTRIBUTED_MODE_ENABLED=yes", "redundancy"},
 		{"MINIO_STORAGE_CLASS_STANDARD=EC:2", "redundancy"},
@@ -133,6 +166,12 @@ func TestReported(t *testing.T) {
 		{"MINIO_REGION_NAME=eu", "every region"},
 		{"MINIO_NOTIFY_WEBHOOK_AUTH_TOKEN=hush", "s3 target add"},
 		{"MINIO_KMS_AUTO_ENCRYPTION=off", "MINIO_KMS_AUTO_ENCRYPTION"},
+		{"MINIO_AUDIT_WEBHOOK_ENABLE=off MINIO_AUDIT_WEBHOOK_AUTH_TOKEN=hush", "MINIO_AUDIT_WEBHOOK_AUTH_TOKEN"},
+		{"MINIO_AUDIT_KAFKA_ENABLE_my_log=off MINIO_AUDIT_KAFKA_BROKERS_my_log=hush", "MINIO_AUDIT_KAFKA_BROKERS_my_log"},
+		{"MINIO_IDENTITY_LDAP_ENABLE=false MINIO_IDENTITY_LDAP_SERVER_ADDR=hush", "MINIO_IDENTITY_LDAP_SERVER_ADDR"},
+		{"MINIO_IDENTITY_OPENID_ENABLE=off MINIO_IDENTITY_OPENID_CONFIG_URL=hush", "MINIO_IDENTITY_OPENID_CONFIG_URL"},
+		{"MINIO_IDENTITY_OPENID_ENABLE_A=off MINIO_IDENTITY_OPENID_CONFIG_URL_A=hush MINIO_IDENTITY_OPENID_CLIENT_ID_A=hush", "CLIENT_ID_A"},
+		{"MINIO_DISTRIBUTED_MODE_ENABLED=no MINIO_DISTRIBUTED_NODES=hush", "MINIO_DISTRIBUTED_NODES"},
 		{"MINIO_API_ROOT_ACCESS=on", "MINIO_API_ROOT_ACCESS"},
 		{"MINIO_STORAGE_CLASS_STANDARD=EC:0", "MINIO_STORAGE_CLASS_STANDARD"},
 		{"MINIO_DOMAIN=localhost", "path-style"},

@@ -47,6 +47,16 @@ var protections = []rule{
 	{prefixes: "BROWSER_HSTS_ BROWSER_CONTENT_SECURITY_POLICY BROWSER_REFERRER_POLICY", why: "ringbin's pages set their own security headers"},
 }
 
+// switches has, for the prefix of a feature's variables, the variable that turns the feature off. MinIO's plugins have none.
+var switches = map[string]string{
+	"MINIO_AUDIT_KAFKA_":     "MINIO_AUDIT_KAFKA_ENABLE",
+	"MINIO_AUDIT_WEBHOOK_":   "MINIO_AUDIT_WEBHOOK_ENABLE",
+	"MINIO_DISTRIBUTED_":     "MINIO_DISTRIBUTED_MODE_ENABLED",
+	"MINIO_IDENTITY_LDAP_":   "MINIO_IDENTITY_LDAP_ENABLE",
+	"MINIO_IDENTITY_OPENID_": "MINIO_IDENTITY_OPENID_ENABLE",
+	"MINIO_IDENTITY_TLS_":    "MINIO_IDENTITY_TLS_ENABLE",
+}
+
 var hints = []rule{
 	{prefixes: "REGION SITE_REGION", why: "it accepts every region"},
 	{prefixes: "PROMETHEUS_", why: "its metrics are at /metrics on the address in RINGBIN_ADMIN"},
@@ -87,11 +97,11 @@ func (t *translation) loadVariables() {
 		name, value, _ := strings.Cut(entry, "=")
 		t.env[name] = value
 	}
+	t.dropImageDefaults()
 
-	const imageDefault = "config.env"
 	file := t.take("MINIO_CONFIG_ENV_FILE")
-	if file.Text == "" && t.exists(imageDefault) {
-		file.Text = imageDefault
+	if file.Text == "" && t.exists(imageEnvFile) {
+		file.Text = imageEnvFile
 	}
 	if file.Text == "" {
 		return
@@ -167,7 +177,7 @@ func (t *translation) readFile(source, file string) string {
 
 // checkOtherVariables only warns of unknown names, because applications often share a file of variables with MinIO.
 func (t *translation) checkOtherVariables() {
-	if file := path.Join(secretsDir, "kms_master_key"); t.exists(file) {
+	if file := path.Join(secretsDir, imageKMSFile); t.exists(file) {
 		t.refuse("%s: %s. Remove the secret to start without it", file, noKMS)
 	}
 
@@ -176,7 +186,7 @@ func (t *translation) checkOtherVariables() {
 		case t.used[name] || t.env[name] == "":
 		case replacedOptions[name] != "":
 			t.refuse("%s: not available in MinIO's place. Use %s", name, replacedOptions[name])
-		case why != "":
+		case why != "" && !t.isSwitchedOff(name):
 			t.refuse("%s: %s. Remove the variable to start without it", name, why)
 		case strings.HasPrefix(name, "MINIO_"):
 			t.warn("%s has no effect in ringbin%s", name, hintFor(name))
@@ -199,6 +209,32 @@ func missingProtection(name, value string) string {
 		}
 	}
 	return ""
+}
+
+// isSwitchedOff reports whether a variable belongs to a feature that another one turns off.
+func (t *translation) isSwitchedOff(name string) bool {
+	// This variable alone turns a provider on, so only the switch with exactly its suffix counts.
+	if target, ok := strings.CutPrefix(name, "MINIO_IDENTITY_OPENID_CONFIG_URL"); ok {
+		return isOff(t.env["MINIO_IDENTITY_OPENID_ENABLE"+target])
+	}
+
+	for prefix, mainSwitch := range switches {
+		if setting, ok := strings.CutPrefix(name, prefix); ok {
+			return isOff(t.switchValue(mainSwitch, setting))
+		}
+	}
+	return false
+}
+
+// switchValue returns the value of the switch for a setting. A feature can have several targets, such as two webhooks,
+// and the names of a target's switch and settings end in the same suffix.
+func (t *translation) switchValue(mainSwitch, setting string) string {
+	for i, letter := range setting {
+		if value := t.env[mainSwitch+setting[i:]]; letter == '_' && value != "" {
+			return value
+		}
+	}
+	return t.env[mainSwitch]
 }
 
 func hintFor(name string) string {
