@@ -23,6 +23,8 @@ RUN groupadd --gid 10001 ringbin \
 # webhooks need them.
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=build /src/bin/ringbin /usr/local/bin/ringbin
+COPY --from=build /src/LICENSE /usr/share/ringbin/LICENSE
+COPY --from=build /src/bin/ringbin.licenses /usr/share/ringbin/THIRD-PARTY-LICENSES.txt
 # Selects the program's defaults for containers, which flags, variables and files all override.
 ENV RINGBIN_IMAGE_VOLUME=/data
 

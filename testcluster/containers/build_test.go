@@ -22,7 +22,7 @@ func TestBuildStageHasAllSources(t *testing.T) {
 	}
 	listed := e.output(exec.Command("go", "list", "-C", sourceRoot, "-deps", "-f", format.String(), "./cmd/ringbin"))
 
-	needed := []string{"Makefile", "cmd/ringbin/package/build.sh", "cmd/ringbin/package/tags.sh"}
+	needed := []string{"Makefile", "cmd/ringbin/package/build.sh", "cmd/ringbin/package/licenses.sh", "cmd/ringbin/package/tags.sh"}
 	for file := range strings.SplitSeq(listed, "\n") {
 		if own, ok := strings.CutPrefix(file, "ringbin/"); ok {
 			needed = append(needed, own)
@@ -48,6 +48,22 @@ func TestImagesHaveCACertificates(t *testing.T) {
 		bundle := e.docker("run", "--rm", "--entrypoint", "cat", e.image(target), "/etc/ssl/certs/ca-certificates.crt")
 		if !x509.NewCertPool().AppendCertsFromPEM([]byte(bundle)) {
 			t.Errorf("the target %q has no CA certificates", target)
+		}
+	}
+}
+
+func TestImagesHaveLicenses(t *testing.T) {
+	t.Parallel()
+	e := newEngine(t)
+	for _, target := range []string{"", "minio"} {
+		for file, want := range map[string]string{
+			"LICENSE":                  "Apache License",
+			"THIRD-PARTY-LICENSES.txt": "Source: https://pkg.go.dev/github.com/hashicorp/raft@",
+		} {
+			text := e.docker("run", "--rm", "--entrypoint", "cat", e.image(target), "/usr/share/ringbin/"+file)
+			if !strings.Contains(text, want) {
+				t.Errorf("%s in the target %q lacks %q", file, target, want)
+			}
 		}
 	}
 }

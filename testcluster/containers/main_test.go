@@ -140,6 +140,13 @@ func (h *engineHost) startBox() error {
 	if err != nil {
 		return err
 	}
+	licenses := filepath.Join(h.tmp, "licenses")
+	generate := exec.Command("sh", "cmd/ringbin/package/licenses.sh", licenses)
+	generate.Dir = sourceRoot
+	if _, err := box.Output(generate); err != nil {
+		return fmt.Errorf("%s: %w", generate, err)
+	}
+
 	cache, err := box.Cache()
 	if err != nil {
 		return err
@@ -149,6 +156,7 @@ func (h *engineHost) startBox() error {
 		{From: sourceRoot, ReadOnly: true},
 		{From: cache, ReadOnly: true},
 		{From: program, To: "/prebuilt", ReadOnly: true},
+		{From: licenses, To: "/prebuilt.licenses", ReadOnly: true},
 		{From: h.tmp},
 	}})
 	if err != nil {

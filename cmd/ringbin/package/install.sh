@@ -8,11 +8,20 @@ package=cmd/ringbin/package
 prefix=${PREFIX:-/usr/local}
 to=${DESTDIR:-}$prefix
 
+# build.sh writes the licenses beside the program, but a plain "go build" does not.
+licenses=$program.licenses
+if [ ! -f "$licenses" ]; then
+	licenses=$(mktemp)
+	trap 'rm -f "$licenses"' EXIT
+	sh $package/licenses.sh "$licenses"
+fi
+
 install -d "$to/bin" "$to/lib/systemd/system" "$to/share/ringbin" "$to/share/man/man1" \
 	"$to/share/bash-completion/completions" "$to/share/zsh/site-functions" "$to/share/fish/vendor_completions.d"
 install -m 755 "$program" "$to/bin/"
 install -m 755 $package/setup.sh "$to/share/ringbin/"
 install -m 644 $package/ringbin.toml "$to/share/ringbin/"
+install -m 644 "$licenses" "$to/share/ringbin/THIRD-PARTY-LICENSES.txt"
 for unit in ringbin.service ringbin-standby.service; do
 	sed "s|/usr/bin/ringbin|$prefix/bin/ringbin|" $package/$unit >"$to/lib/systemd/system/$unit"
 done

@@ -44,7 +44,7 @@ mkdir -p /tmp/base/{etc/apt,var/local} /tmp/go/{etc/ssl/certs,usr/local/bin} /ru
 cp -r "$cache/packages" /tmp/base/var/local/
 echo 'deb [trusted=yes] file:/var/local/packages ./' >/tmp/base/etc/apt/sources.list
 
-# The tests provide the program, because compiling it in a new container takes minutes.
+# The tests provide the program and its licenses, because compiling it in a new container takes minutes.
 cp /etc/ssl/certs/ca-certificates.crt /tmp/go/etc/ssl/certs/
 printf '#!/bin/sh\n' >/tmp/go/usr/local/bin/go
 cat >/tmp/go/usr/local/bin/make <<'MAKE'
@@ -52,9 +52,10 @@ cat >/tmp/go/usr/local/bin/make <<'MAKE'
 [ "$1" = build ]
 mkdir -p bin
 if [ -f /released ]; then cp /released bin/ringbin; else ln -s /prebuilt bin/ringbin; fi
+cp /prebuilt.licenses bin/ringbin.licenses
 MAKE
 chmod +x /tmp/go/usr/local/bin/*
-cp /prebuilt /tmp/go/
+cp /prebuilt /prebuilt.licenses /tmp/go/
 
 podman import --quiet --change 'ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin' "$cache/base.tar" localhost/minimal
 printf 'FROM localhost/minimal\nCOPY . /\n' >/tmp/Dockerfile
