@@ -21,7 +21,7 @@ spec:
         - namespaceSelector:
             matchLabels: {kubernetes.io/metadata.name: "monitoring"}
 ---
-# Three nodes can spare one, and a single node must not block a drain.
+# Three nodes can spare one.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -83,9 +83,9 @@ spec:
                 matchLabels: {app.kubernetes.io/name: ringbin}
       securityContext:
         runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
         fsGroup: 10001
+        runAsGroup: 10001
+        runAsUser: 10001
         fsGroupChangePolicy: OnRootMismatch # or each start would change the rights of all files
         seccompProfile: {type: RuntimeDefault}
       containers:

@@ -141,6 +141,11 @@ func (u *kubeUser) runOneReplica() {
 	}
 	u.awaitMembers(3)
 	w.check("growth to three replicas")
+
+	u.follow("--force --wait")
+	u.sh("kubectl rollout status statefulset ringbin")
+	u.awaitMembers(1)
+	w.check("back to one replica")
 }
 
 func (u *kubeUser) disruptPods() {

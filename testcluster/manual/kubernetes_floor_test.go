@@ -4,21 +4,13 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
-	"os/exec"
 	"strings"
 	"testing"
-
-	"ringbin/testcluster/testenv"
 )
 
 // TestChartRefusesRollingUpdateFromBelowFloor renders the chart beside a StatefulSet that runs an image.
 func TestChartRefusesRollingUpdateFromBelowFloor(t *testing.T) {
 	t.Parallel()
-	testenv.Long(t)
-	if _, err := exec.LookPath("helm"); err != nil {
-		t.Skip("no helm on this machine")
-	}
-
 	for _, c := range []struct {
 		image   string
 		running int
@@ -37,22 +29,33 @@ func TestChartRefusesRollingUpdateFromBelowFloor(t *testing.T) {
 		{"ringbin:latest", 3, "", false}, // the node itself refuses if it must
 		{"10.0.0.1:5000/ringbin", 3, "", false},
 	} {
-		server := httptest.NewServer(statefulSetAPI(c.image, c.running))
-		cmd := exec.CommandContext(t.Context(), "helm", "template", "ringbin", chartDir, "--values", "-",
-			"--dry-run=server", "--take-ownership", "--disable-openapi-validation", "--kube-apiserver", server.URL)
-		cmd.Dir, cmd.Env, cmd.Stdin = root, []string{"HOME=" + t.TempDir()}, strings.NewReader(c.values)
-		out, err := cmd.CombinedOutput()
-		server.Close()
+		out, err := renderBeside(t, installed{name: "ringbin", image: c.image, replicas: c.running}, c.values, "ringbin", chartDir)
 
-		namesWays := strings.Contains(string(out), "scale statefulset ringbin --replicas=0") && strings.Contains(string(out), "upgrade to 1.4.0 first")
+		namesWays := strings.Contains(out, "scale statefulset ringbin --replicas=0") && strings.Contains(out, "upgrade to 1.4.0 first")
 		if (err != nil) != c.refused || namesWays != c.refused {
 			t.Errorf("%+v: %v: %.400s", c, err, out)
 		}
 	}
 }
 
+// installed describes the StatefulSet that Helm finds in the namespace.
+type installed struct {
+	name, image     string
+	replicas, ready int
+}
+
+// renderBeside is helmTemplate with a Kubernetes API, as in "helm upgrade".
+func renderBeside(t *testing.T, set installed, values string, args ...string) (string, error) {
+	t.Helper()
+	server := httptest.NewServer(statefulSetAPI(set))
+	defer server.Close()
+
+	args = append(args, "--dry-run=server", "--take-ownership", "--disable-openapi-validation", "--kube-apiserver", server.URL)
+	return helmTemplate(t, values, args...)
+}
+
 // statefulSetAPI is as much of Kubernetes' API as Helm needs to look up the StatefulSet.
-func statefulSetAPI(image string, replicas int) http.Handler {
+func statefulSetAPI(set installed) http.Handler {
 	group := func(name string) string {
 		return fmt.Sprintf(`{"name": "%[1]s", "versions": [{"groupVersion": "%[1]s/v1", "version": "v1"}]}`, name)
 	}
@@ -70,8 +73,9 @@ func statefulSetAPI(image string, replicas int) http.Handler {
 		"/apis/policy/v1":            resource("policy/v1", "PodDisruptionBudget", "poddisruptionbudgets"),
 		"/apis/networking.k8s.io/v1": resource("networking.k8s.io/v1", "NetworkPolicy", "networkpolicies"),
 
-		"/apis/apps/v1/namespaces/default/statefulsets/ringbin": fmt.Sprintf(
-			`{"apiVersion": "apps/v1", "kind": "StatefulSet", "spec": {"replicas": %d, "template": {"spec": {"containers": [{"image": %q}]}}}}`, replicas, image),
+		"/apis/apps/v1/namespaces/default/statefulsets/" + set.name: fmt.Sprintf(
+			`{"apiVersion": "apps/v1", "kind": "StatefulSet", "status": {"readyReplicas": %d},
+			"spec": {"replicas": %d, "template": {"spec": {"containers": [{"image": %q}]}}}}`, set.ready, set.replicas, set.image),
 	} {
 		mux.HandleFunc("GET "+path, func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "application/json")

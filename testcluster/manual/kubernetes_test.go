@@ -2,6 +2,7 @@ package manual
 
 import (
 	"encoding/json"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -25,14 +26,19 @@ const manifestHeader = `# A three-node ringbin cluster. Create its secrets first
 `
 
 // renderChart returns the output of "helm template" for a values file.
-func renderChart(t *testing.T, release, values string) (string, error) {
+func renderChart(t *testing.T, release, values string, flags ...string) (string, error) {
+	t.Helper()
+	return helmTemplate(t, values, append([]string{release, chartDir}, flags...)...)
+}
+
+func helmTemplate(t *testing.T, values string, args ...string) (string, error) {
 	t.Helper()
 	testenv.Long(t)
 	if _, err := exec.LookPath("helm"); err != nil {
 		t.Skip("no helm on this machine")
 	}
 
-	cmd := exec.CommandContext(t.Context(), "helm", "template", release, chartDir, "--values", "-")
+	cmd := exec.CommandContext(t.Context(), "helm", append([]string{"template", "--values", "-"}, args...)...)
 	cmd.Dir = root
 	cmd.Env = []string{"HOME=" + t.TempDir()} // without the developer's clusters and plugins
 	cmd.Stdin = strings.NewReader(values)
@@ -40,9 +46,9 @@ func renderChart(t *testing.T, release, values string) (string, error) {
 	return string(out), err
 }
 
-func mustRenderChart(t *testing.T, release, values string) string {
+func mustRenderChart(t *testing.T, release, values string, flags ...string) string {
 	t.Helper()
-	out, err := renderChart(t, release, values)
+	out, err := renderChart(t, release, values, flags...)
 	if err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -52,8 +58,9 @@ func mustRenderChart(t *testing.T, release, values string) string {
 func TestManifestIsCurrent(t *testing.T) {
 	t.Parallel()
 	rendered := mustRenderChart(t, "ringbin", "")
-	// The versions of Helm differ in their blank lines.
-	want := manifestHeader + regexp.MustCompile(`(?m)^(# Source: .*)?\n`).ReplaceAllString(strings.TrimPrefix(rendered, "---\n"), "")
+	// The versions of Helm differ in their blank lines, and kubectl chooses the manifest's namespace.
+	omitted := regexp.MustCompile(`(?m)^(# Source: .*|  namespace: .*)?\n`)
+	want := manifestHeader + omitted.ReplaceAllString(strings.TrimPrefix(rendered, "---\n"), "")
 
 	if os.Getenv("RINGBIN_DOCS") != "" {
 		if err := os.WriteFile(filepath.Join(root, manifestFile), []byte(want), 0o644); err != nil {
@@ -91,6 +98,16 @@ func TestChartRefusesWrongValues(t *testing.T) {
 		{"resources: {limits: {memory: null}}", "memory"},
 		{"resources: {limits: {memory: 512m}}", "memory"},
 		{"tolerations: [{keys: disk}]", "keys"},
+		{"enabled: false", "condition: ringbin.enabled"},
+		{"fullnameOverride: 'no'", "fullnameOverride"},
+		{"fullnameOverride: Store", "must begin with a letter"},
+		{"options: {cache-bytes: 9007199254740993}", "cache-bytes"},
+		{"podSecurityContext: {runAsUser: 0}", "runAsUser"},
+		{"podSecurityContext: null", "podSecurityContext"}, // as with --reuse-values from an older chart
+		{"service: {type: LoadBalancer}", "would publish plain HTTP"},
+		{"service: {type: NodePort}\noptions: {trusted-proxies: ['']}", "would publish plain HTTP"},
+		{"service: {type: NodePort}\noptions: {trusted-proxies: [0.0.0.0/0, 10.0.0.5/32]}", "every client"},
+		{"service: {type: LoadBalancer}\ningress: {enabled: true, hosts: [a]}\noptions: {trusted-proxies: [10.0.0.5/32]}", "beside the ingress"},
 	} {
 		out, err := renderChart(t, "ringbin", c.values)
 		if err == nil || !strings.Contains(out, c.named) {
@@ -112,7 +129,6 @@ func TestChartAppliesValues(t *testing.T) {
 		"options: {cache-bytes: 64000000}":        {`RINGBIN_CACHE_BYTES value: "64000000"`},
 		"options: {oidc-scopes: [email, groups]}": {`RINGBIN_OIDC_SCOPES value: "email,groups"`},
 		"plainHTTP: true":                         {"--plain-http"},
-		"service: {type: NodePort}":               {"type: NodePort"},
 		"monitoringNamespace: ''":                 {"--admin=127.0.0.1:8083"},
 		"monitoringNamespace: metrics":            {`metadata.name: "metrics"`},
 		"resources: {limits: {memory: 512Mi}}":    {"limits: memory: 512Mi requests: cpu: 250m memory: 512Mi"},
@@ -120,7 +136,17 @@ func TestChartAppliesValues(t *testing.T) {
 		"nodeSelector: {disk: ssd}":               {"nodeSelector: disk: ssd"},
 		"tolerations: [{key: disk}]":              {"tolerations: - key: disk"},
 
-		"serviceMonitor: {enabled: true, interval: 1m, labels: {team: a}}": {"kind: ServiceMonitor", "interval: 1m", "team: a"},
+		"serviceMonitor: {enabled: true, interval: 1m, labels: {team: a}}": {"kind: ServiceMonitor", "interval: 1m", "team: a", `"ringbin/${1}/b"`},
+		"service: {type: NodePort}\nplainHTTP: true":                       {"type: NodePort selector:"},
+		"options: {backup-follow: true, gc-percent: -1}":                   {`FOLLOW value: "true"`, `PERCENT value: "-1"`},
+		"podAnnotations: {a: b}":                                           {"b-ringbin} annotations: a: b spec: terminationGrace"},
+		"fullnameOverride: store":                                          {"serviceName: store-nodes", `secretName: "store"`},
+		"podSecurityContext: {runAsUser: 1000680000, runAsGroup: 0}":       {"fsGroup: 10001 runAsGroup: 0 runAsUser: 1000680000"},
+		"podSecurityContext: {enabled: false}":                             {"runAsNonRoot: true fsGroupChangePolicy:"},
+
+		"service: {type: LoadBalancer, port: 443, annotations: {a: b}}\noptions: {trusted-proxies: [10.0.0.5/32]}": {
+			"annotations: a: b spec: type: LoadBalancer externalTrafficPolicy: Local", "port: 443,",
+		},
 
 		"ingress: {enabled: true, hosts: ['*.a'], className: b, annotations: {c: d}}\noptions: {trusted-proxies: [10.0.0.5/32]}": {
 			`tls: - hosts: ["*.a"]`, `ingressClassName: "b"`, "annotations: c: d",
@@ -142,27 +168,46 @@ func TestChartAppliesValues(t *testing.T) {
 	}
 }
 
-// TestChartKnowsAllOptions keeps the list by which the chart recognizes a misspelled option complete.
+func TestChartLetsSinglePodBeEvicted(t *testing.T) {
+	t.Parallel()
+	if strings.Contains(mustRenderChart(t, "ringbin", "replicas: 1"), "PodDisruptionBudget") {
+		t.Error("one pod has a disruption budget, which blocks a drain while it is not ready")
+	}
+}
+
+// TestChartKnowsAllOptions keeps the list by which the chart recognizes a misspelled option complete, and lets only
+// the options that are not text have other types.
 func TestChartKnowsAllOptions(t *testing.T) {
 	t.Parallel()
 	// The chart sets these itself, or they would break its probes, or they cannot be the same in all pods.
 	reserved := strings.Fields(`admin advertise-host auto-init behind-tls bootstrap-expect cluster-secret-file data-dir drive gossip
 		hsts-max-age http join log-format name no-content other-site other-site-ca-file plain-http replace rpc s3 tls-cert tls-key zone`)
-	var want []string
-	for _, m := range regexp.MustCompile("(?m)^- `--([\\w-]+)").FindAllStringSubmatch(string(read(t, "docs/reference/options.md")), -1) {
-		if !slices.Contains(reserved, m[1]) {
-			want = append(want, m[1])
+	var want, wantTyped []string
+	for _, m := range regexp.MustCompile("(?m)^- `--([\\w-]+)( STRING)?").FindAllStringSubmatch(string(read(t, "docs/reference/options.md")), -1) {
+		if slices.Contains(reserved, m[1]) {
+			continue
+		}
+		want = append(want, m[1])
+		if m[2] == "" {
+			wantTyped = append(wantTyped, m[1])
 		}
 	}
 	slices.Sort(want)
+	slices.Sort(wantTyped)
 
 	var schema struct {
-		Properties map[string]struct{ PropertyNames struct{ Enum []string } }
+		Properties map[string]struct {
+			PropertyNames struct{ Enum []string }
+			Properties    map[string]json.RawMessage
+		}
 	}
 	if err := json.Unmarshal(read(t, chartDir+"/values.schema.json"), &schema); err != nil {
 		t.Fatal(err)
 	}
 	if got := schema.Properties["options"].PropertyNames.Enum; !slices.Equal(got, want) {
 		t.Errorf("values.schema.json lists the options\n%q, want\n%q", got, want)
+	}
+	if got := slices.Sorted(maps.Keys(schema.Properties["options"].Properties)); !slices.Equal(got, wantTyped) {
+		t.Errorf("values.schema.json accepts numbers or booleans for\n%q, want\n%q", got, wantTyped)
 	}
 }

@@ -1,5 +1,8 @@
 # The guide is docs/operate/kubernetes.md. NAME stands for the name of the release, followed by
-# "-ringbin" unless it contains that word.
+# "-ringbin" unless it contains that word. For a dependency with an alias, it is RELEASE-ALIAS.
+
+# Replaces NAME. The volumes are found by that name, so changing it starts a new, empty cluster.
+fullnameOverride: ""
 
 # 1, or 3 and more. Each pod needs its own Kubernetes node.
 replicas: 3
@@ -24,13 +27,16 @@ storage:
 drives: []
 
 # Node options by name, such as "log-level: debug"; see docs/reference/options.md.
+# Quote any text that looks like a number or a boolean, or use --set-string, because Helm would alter it.
 options: {}
 
 # Serve a trusted network without TLS, instead of running behind a proxy that terminates it.
 plainHTTP: false
 
 service:
-  type: ClusterIP
+  type: ClusterIP # NodePort and LoadBalancer need plainHTTP, or a proxy in options.trusted-proxies
+  port: 80
+  annotations: {}
 
 ingress:
   enabled: false
@@ -53,5 +59,13 @@ resources:
   requests: {cpu: 250m} # the memory request defaults to the limit
   limits: {memory: 1Gi}
 
+# Choose the user before the first installation, because existing files keep their owner.
+podSecurityContext:
+  enabled: true # false: the platform assigns all three ids, as OpenShift does
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001 # lets the user write to the volumes and read the secrets
+
+podAnnotations: {}
 nodeSelector: {}
 tolerations: []

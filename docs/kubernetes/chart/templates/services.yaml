@@ -4,6 +4,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-nodes
+  namespace: {{ quote .Release.Namespace }}
   labels: {{ include "ringbin.labels" . }}
 spec:
   clusterIP: None
@@ -18,11 +19,18 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
+  namespace: {{ quote .Release.Namespace }}
   labels: {{ include "ringbin.labels" . }}
+  {{- with .Values.service.annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
 spec:
   {{- if ne .Values.service.type "ClusterIP" }}
   type: {{ .Values.service.type }}
+  {{- if not .Values.plainHTTP }}
+  externalTrafficPolicy: Local # otherwise, the proxy and all other clients would have the address of a Kubernetes node
+  {{- end }}
   {{- end }}
   selector: {{ include "ringbin.labels" . }}
   ports:
-    - {name: http, port: 80, targetPort: http}
+    - {name: http, port: {{ .Values.service.port }}, targetPort: http}

@@ -4,6 +4,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
+  namespace: {{ quote .Release.Namespace }}
   labels: {{ include "ringbin.labels" . }}
 spec:
   serviceName: {{ $name }}-nodes
@@ -14,6 +15,9 @@ spec:
   template:
     metadata:
       labels: {{ include "ringbin.labels" . }}
+      {{- with .Values.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
     spec:
       terminationGracePeriodSeconds: 45 # preStop, and the 30 s within which a node exits
       enableServiceLinks: false # they would be variables RINGBIN_*, as options are
@@ -38,14 +42,16 @@ spec:
                 matchLabels: {{ include "ringbin.labels" . }}
       securityContext:
         runAsNonRoot: true
-        runAsUser: 10001
-        runAsGroup: 10001
-        fsGroup: 10001
+        {{- if .Values.podSecurityContext.enabled }}
+        {{- range $field, $id := omit .Values.podSecurityContext "enabled" }}
+        {{ $field }}: {{ int64 $id }}
+        {{- end }}
+        {{- end }}
         fsGroupChangePolicy: OnRootMismatch # or each start would change the rights of all files
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: ringbin
-          image: {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
+          image: {{ print .Values.image.repository ":" (.Values.image.tag | default .Chart.AppVersion) | toYaml }}
           command: # a pod in maintenance has its volumes but runs no node, for a restore or a recovery
             - sh
             - -c
@@ -64,7 +70,8 @@ spec:
             - --data-dir=/data/node # the volume's root belongs to root, so the node could not close it to others
             - --name=$(POD_NAME)
             - --advertise-host=$(POD_NAME).{{ $name }}-nodes
-            {{- $founders := int (min .Values.replicas 3) }}
+            {{- /* Two pods keep the arguments of three, so that this step of a shrink restarts none. */}}
+            {{- $founders := ternary 1 3 (eq (int .Values.replicas) 1) }}
             - --bootstrap-expect={{ $founders }}
             - --join={{ range $i := until $founders }}{{ if $i }},{{ end }}{{ $name }}-{{ $i }}.{{ $name }}-nodes:8081{{ end }}
             - --http=0.0.0.0:8080
