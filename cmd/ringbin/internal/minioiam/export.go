@@ -16,6 +16,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/text/encoding/charmap"
+
 	"ringbin/node/optionfile"
 )
 
@@ -56,7 +58,7 @@ type serviceAccount struct {
 // Read reads an export from its ZIP file, or from the directory into which it was unpacked.
 func Read(name string) (*Export, error) {
 	if info, err := os.Stat(name); err == nil && info.IsDir() {
-		return readFiles(os.DirFS(name))
+		return readFiles(folder{name, func(file string) (fs.File, error) { return os.Open(file) }})
 	}
 	data, err := optionfile.ReadBytes(name, fileBytesMax)
 	if err != nil {
@@ -68,7 +70,7 @@ func Read(name string) (*Export, error) {
 	}
 
 	// An export that was compressed once more is the only ZIP file in its archive.
-	if inner := findFiles(files, "[^.]*.zip"); len(inner) == 1 && len(findFiles(files, usersFile)) == 0 {
+	if inner := findArchives(files); len(inner) == 1 && len(findFiles(files, usersFile)) == 0 {
 		if data, err = readFile(files, inner[0]); err != nil {
 			return nil, err
 		}
@@ -87,6 +89,10 @@ func openZIP(data []byte) (fs.FS, error) {
 	}
 
 	for _, f := range zipped.File {
+		// io/fs accepts only UTF-8. The real code page does not matter, because the export's own names are ASCII.
+		if f.NonUTF8 {
+			f.Name, _ = charmap.CodePage437.NewDecoder().String(f.Name) // every byte has a letter of its own
+		}
 		f.Name = strings.ReplaceAll(f.Name, `\`, "/") // as PowerShell writes them
 	}
 	zipped.File = slices.DeleteFunc(zipped.File, func(f *zip.File) bool { return f.FileInfo().IsDir() })
@@ -95,6 +101,15 @@ func openZIP(data []byte) (fs.FS, error) {
 	}
 	return zipped, nil
 }
+
+// folder is like [os.DirFS] and [fs.Sub], which refuse the names in a code page that unzip leaves on a disk.
+type folder struct {
+	path string
+	open func(name string) (fs.File, error)
+}
+
+// Open implements [fs.FS].
+func (f folder) Open(name string) (fs.File, error) { return f.open(path.Join(f.path, name)) }
 
 const usersFile = "users.json"
 
@@ -110,16 +125,19 @@ func findFiles(files fs.FS, pattern string) (found []string) {
 	return found
 }
 
+// findArchives returns the ZIP files, without the metadata that macOS adds for each.
+func findArchives(files fs.FS) []string {
+	return slices.DeleteFunc(findFiles(files, "*.zip"), func(name string) bool { return strings.HasPrefix(path.Base(name), "._") })
+}
+
 // readFiles requires every file that can hold a Deny, or lead to one.
 func readFiles(files fs.FS) (*Export, error) {
 	found := findFiles(files, usersFile)
 	if len(found) != 1 {
 		return nil, fmt.Errorf("it has %d files named users.json instead of one", len(found))
 	}
-	files, err := fs.Sub(files, path.Dir(found[0]))
-	if err != nil {
-		return nil, err
-	}
+	files = folder{path.Dir(found[0]), files.Open}
+
 	var e Export
 	if err := readJSON(files, "stsuser_mappings.json", &e.externalPolicies); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err

@@ -4,6 +4,7 @@ import (
 	"archive/zip"
 	"bytes"
 	"fmt"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -261,6 +262,9 @@ func TestExportThatWasZippedAgain(t *testing.T) {
 		"a whole path":   zipOf(t, "/home/ada/Downloads/old/", files),
 		"from a sibling": zipOf(t, "../old/", files),
 		"PowerShell":     zipOf(t, `old\`, files, `old\`),
+		"code page 850":  zipOf(t, "Schl\x81ssel/", files),
+		"Shift JIS":      zipOf(t, "", fstest.MapFS{"\x95\x5c.zip": {Data: zipOf(t, "\x8c\xae/", files)}}), // the second byte is a backslash
+		"names that differ only in code page 866": zipOf(t, "", withFiles(files, "\xa0.txt", "\xa1.txt")),
 		"the ZIP itself": zipOf(t, "", fstest.MapFS{"old.zip": {Data: zipOf(t, "", files)}, "__MACOSX/._old.zip": {}}),
 	} {
 		name := filepath.Join(t.TempDir(), "iam.zip")
@@ -270,6 +274,26 @@ func TestExportThatWasZippedAgain(t *testing.T) {
 		if e, err := Read(name); err != nil || len(e.users) != 1 {
 			t.Errorf("%s: %v", how, err)
 		}
+	}
+}
+
+func withFiles(files fstest.MapFS, names ...string) fstest.MapFS {
+	files = maps.Clone(files)
+	for _, name := range names {
+		files[name] = &fstest.MapFile{}
+	}
+	return files
+}
+
+// unzip leaves the bytes of such a name as they are.
+func TestExportUnpackedUnderCodePageName(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	if err := os.CopyFS(filepath.Join(dir, "Schl\x81ssel"), exportWith(`{"Effect":"Allow","Action":"s3:*","Resource":"/*"}`)); err != nil {
+		t.Skip("the file system accepts only UTF-8:", err)
+	}
+	if e, err := Read(dir); err != nil || len(e.users) != 1 {
+		t.Error(err)
 	}
 }
 
