@@ -56,7 +56,8 @@ func setSecurityHeaders(s *node.Service, next http.Handler, render web.ErrorFunc
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !headerFitsLimit(r) {
 			web.RecordOf(r).Err = storage.Invalid("api.setSecurityHeaders", errcode.InvalidHeader, "headers", "smaller")
-			http.Error(w, "The request headers are too large", http.StatusRequestHeaderFieldsTooLarge)
+			text := fmt.Sprintf("The request headers are too large: with the URL, the limit is %d KiB. Send fewer or shorter ones", headerMax>>10)
+			http.Error(w, text, http.StatusRequestHeaderFieldsTooLarge)
 			return
 		}
 		proxied := web.IsFromTrustedProxy(r, cfg.TrustedProxies)

@@ -589,7 +589,8 @@ func ReadError(resp *http.Response) *Error {
 	text, err := io.ReadAll(io.LimitReader(resp.Body, responseMax))
 	switch {
 	case json.Unmarshal(text, &b) == nil && b.Error != "":
-		e.message, e.code, e.locked = b.Error, b.Code, b.Locked
+		e.message = cmp.Or(resp.Header.Get("X-Error-Detail"), b.Error)
+		e.code, e.locked = b.Code, b.Locked
 		e.details, _ = b.Details.(map[string]any)
 	case err != nil:
 		e.message, e.partial = fmt.Sprintf("%s (read the response: %v)", resp.Status, err), true

@@ -8,6 +8,7 @@ import (
 	"regexp"
 
 	"ringbin/api/web"
+	"ringbin/node/service/explain"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 )
@@ -148,9 +149,11 @@ func errorResponse(path string, err error) (int, errorBody) {
 	if !ok || status == http.StatusInternalServerError {
 		return http.StatusInternalServerError, newErrorBody("internal_error", "", nil)
 	}
+	if e.Kind == storage.KindForbidden && e.Code != errcode.ContentBlocked { // the HashBin API never uses status 403
+		return http.StatusBadRequest, newErrorBody(errcode.InvalidParameter, explain.Error(e), nil)
+	}
 	if e.Kind == storage.KindForbidden {
-		// Here KindForbidden means that the operator has taken the content down. The HashBin API never uses
-		// status 403, so report it as a 400 for the header X-Content-Hash, which names the content.
+		// Report content that was taken down as a 400 for the header X-Content-Hash, which names the content.
 		return http.StatusBadRequest, newErrorBody(errcode.InvalidHeader, "This content is refused", map[string]any{
 			"field": "X-Content-Hash", "X-Content-Hash": "names content that was taken down",
 		})
@@ -159,8 +162,9 @@ func errorResponse(path string, err error) (int, errorBody) {
 	if alias, ok := codeAliases[code]; ok {
 		code = alias
 	}
+	text := cmp.Or(e.Text, explain.Limit(e))
 	if _, known := messages[code]; !known {
-		code = kindCodes[e.Kind]
+		code, text = kindCodes[e.Kind], explain.Error(e)
 	}
 	details := maps.Clone(e.Details)
 	if details == nil {
@@ -169,7 +173,7 @@ func errorResponse(path string, err error) (int, errorBody) {
 	if e.Field != "" {
 		details["field"] = e.Field
 	}
-	return status, newErrorBody(code, cmp.Or(e.Text, specificMessage(code, e.Field, path)), details)
+	return status, newErrorBody(code, cmp.Or(text, specificMessage(code, e.Field, path)), details)
 }
 
 // specificMessage returns a message that names the invalid input or the kind of object that is missing. It returns ""

@@ -180,5 +180,8 @@ func malformedFormError(err error) error {
 	if e, ok := errors.AsType[*fields.HeaderError](err); ok {
 		return storage.Invalid("hashbin.malformedFormError", errcode.InvalidHeader, e.Header, e.Want)
 	}
+	if fields.ExceedsLimit(err) {
+		return err
+	}
 	return &storage.Error{Op: "hashbin.malformedFormError", Kind: storage.KindInvalid, Code: errcode.IncompleteBody, Err: errors.New(err.Error())}
 }

@@ -14,7 +14,7 @@ import (
 func TestFormParts(t *testing.T) {
 	t.Parallel()
 	const part = "--x\r\nContent-Disposition: form-data; name=%\r\n\r\n1\r\n"
-	for parts, code := range map[int]string{1: "", 1000: "", 1001: "incomplete_body"} {
+	for parts, code := range map[int]string{1: "", 1000: "", 1001: "invalid_body"} {
 		body := strings.Replace(part, "%", "content", 1) + strings.Repeat(strings.Replace(part, "%", "retention_months", 1), parts-1) + "--x--\r\n"
 		r := httptest.NewRequest(http.MethodPost, "/api/content", strings.NewReader(body))
 		r.Header.Set("Content-Type", formType+"; boundary=x")

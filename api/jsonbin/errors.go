@@ -1,6 +1,7 @@
 package jsonbin
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
@@ -59,7 +60,10 @@ func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) 
 		}
 	case http.StatusRequestEntityTooLarge:
 		h.Set("Connection", "close")
+	case http.StatusForbidden:
+		web.SetErrorDetail(h, message, err)
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
+		web.SetErrorDetail(h, message, err)
 		web.SetRetryAfter(h, err)
 	}
 	writeJSON(w, status, body)
@@ -87,15 +91,9 @@ func (d *Dialect) errorResponse(err error) (status int, message string) {
 	case http.StatusTooManyRequests:
 		return status, tooMany
 	case http.StatusRequestEntityTooLarge:
-		if e.Code != errcode.ExceedsMemory {
-			return status, fmt.Sprintf("%s cannot be larger than %v bytes", e.Field, e.Details["max_bytes"])
+		if limit := e.Details["max_bytes"]; limit != nil {
+			return status, fmt.Sprintf("%s cannot be larger than %v bytes", cmp.Or(e.Field, "The request body"), limit)
 		}
 	}
-	if e.Text != "" {
-		return status, e.Text
-	}
-	if text := messageForCode(e, d.s.Settings().JSONBin); text != "" {
-		return status, text
-	}
-	return status, http.StatusText(status)
+	return status, cmp.Or(messagesFor(d.s.Settings().JSONBin).MessageFor(e), http.StatusText(status))
 }

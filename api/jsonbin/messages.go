@@ -1,8 +1,10 @@
 package jsonbin
 
 import (
+	"cmp"
 	"fmt"
 
+	"ringbin/api/web"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
@@ -125,30 +127,22 @@ func nameTooLongError(subject string, limit int64) error {
 	return badRequestError(fmt.Sprintf("Name of the %s cannot be above %d characters", subject, limit))
 }
 
-// messageForCode returns the message for an error that has a code but no text. It returns "" if there
-// is no message for the code.
-func messageForCode(e *storage.Error, settings meta.JSONBinSettings) string {
-	switch e.Code {
-	case errcode.BinNotFound:
-		return foreignOrNoBin
-	case errcode.XLBinNotFound:
-		return noXLBin
-	case errcode.CollectionNotFound:
-		return noCollection
-	case errcode.SchemaNotFound:
-		return noSchemaDoc
-	case errcode.KeyNotFound:
-		return noAccessKey
-	case errcode.AccessKeyLimit:
-		return fmt.Sprintf("You cannot create more than %d access keys.", settings.AccessKeysMax)
-	case errcode.VersioningOff:
-		return "Versioning is not available for the Free users. Upgrade to Pro plan " + settings.UpgradeURL + " to avail this feature"
-	case errcode.QuotaExhausted:
-		return "Requests exhausted. Buy additional requests at " + settings.PricingURL
-	case errcode.RevisionMismatch:
-		return changedBin
-	case errcode.ContentBlocked:
-		return refused
-	}
-	return ""
+// messagesFor returns the messages for errors that have a code but no text.
+func messagesFor(settings meta.JSONBinSettings) web.Messages {
+	return web.Messages{Codes: map[string]string{
+		errcode.AccessInvalid:      wrongAccess,
+		errcode.MasterInvalid:      wrongMaster,
+		errcode.BinNotFound:        foreignOrNoBin,
+		errcode.XLBinNotFound:      noXLBin,
+		errcode.VersionNotFound:    noVersion,
+		errcode.CollectionNotFound: noCollection,
+		errcode.SchemaNotFound:     noSchemaDoc,
+		errcode.KeyNotFound:        noAccessKey,
+		errcode.UsageNotFound:      noLogs,
+		errcode.AccessKeyLimit:     fmt.Sprintf("You cannot create more than %d access keys.", cmp.Or(settings.AccessKeysMax, meta.AccessKeysMax)),
+		errcode.VersioningOff:      "Versioning is not available for the Free users. Upgrade to Pro plan " + settings.UpgradeURL + " to avail this feature",
+		errcode.QuotaExhausted:     "Requests exhausted. Buy additional requests at " + settings.PricingURL,
+		errcode.RevisionMismatch:   changedBin,
+		errcode.ContentBlocked:     refused,
+	}}
 }

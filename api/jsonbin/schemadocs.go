@@ -283,7 +283,7 @@ func (c *call) validateRecord(collection, account string, record []byte) (*bins.
 	defer cancel()
 	m, err := s.Validate(ctx, record)
 	if err != nil {
-		return nil, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: codeTooCostly, Err: err}
+		return nil, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: codeTooCostly, Text: schema.TimeLimit(), Err: err}
 	}
 	if m != nil {
 		return nil, &storage.Error{

@@ -87,7 +87,7 @@ func (c *call) readXLForm(in *bins.IncomingXL) error {
 	}
 	form, err := fields.NewMultipartReader(web.LimitReader(body, limit+xlFormMax, recordTooLargeError(limit)), c.r.Header.Get("Content-Type"))
 	if err != nil {
-		return badRequestError(fields.WithHeaderAdvice(invalidForm, err))
+		return badRequestError(fields.WithAdvice(invalidForm, err))
 	}
 
 	var record *fields.Field
@@ -102,7 +102,7 @@ func (c *call) readXLForm(in *bins.IncomingXL) error {
 		case storage.KindOf(err) == storage.KindTooLarge:
 			return err
 		case err != nil:
-			return &storage.Error{Op: "jsonbin.readXLForm", Kind: storage.KindInvalid, Text: fields.WithHeaderAdvice(invalidForm, err), Err: err}
+			return &storage.Error{Op: "jsonbin.readXLForm", Kind: storage.KindInvalid, Text: fields.WithAdvice(invalidForm, err), Err: err}
 		case f.Name == xlField:
 			record = f
 			if err := c.readXLRecord(in, f); err != nil {

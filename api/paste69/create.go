@@ -122,7 +122,7 @@ func openUpload(r *http.Request, o createOptions) (*upload, error) {
 	body := web.LimitReader(decompressed, o.Limit+framingMax, tooLargeError(o.Limit))
 	if err := c.open(r, body); err != nil {
 		c.close()
-		if e, ok := errors.AsType[*storage.Error](err); ok && compressed && e.Code == errcode.InvalidBody {
+		if e, ok := errors.AsType[*storage.Error](err); ok && compressed && e.Code == errcode.InvalidBody && !fields.ExceedsLimit(err) {
 			explained := *e // the compressed body may not have the declared type
 			explained.Text += ": after decompression, it does not match its Content-Type"
 			return nil, &explained

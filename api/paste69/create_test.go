@@ -50,7 +50,7 @@ var noon = time.Date(2026, 3, 4, 12, 0, 0, 0, time.UTC)
 // textOf returns what a client reads of an error.
 func textOf(err error) string {
 	if e, ok := errors.AsType[*storage.Error](err); ok {
-		return e.Text
+		return errorTexts.MessageFor(e)
 	}
 	if err != nil {
 		return "not a storage.Error: " + err.Error()
@@ -243,9 +243,9 @@ var createTests = []struct {
 	{"parts, api_key before", sent{contentType: partsType, body: parts("api_key: k", "content: x")}, fault("api_key must be a header or query parameter")},
 	{"parts, api_key after", sent{contentType: partsType, body: parts("content: x", "api_key: k")}, fault("api_key must be a header or query parameter")},
 	{"parts, unknown ones", sent{contentType: partsType, body: parts("a: "+strings.Repeat("b", fields.ValueMax+1), "content: x", "title: t")}, text("x")},
-	{"parts, a field that is too long", sent{contentType: partsType, body: parts("filename: "+strings.Repeat("b", fields.ValueMax+1), "content: x")}, fault("Invalid request body")},
-	{"parts, very many", sent{contentType: partsType, body: parts(append(manyParts(10_000), "content: x")...)}, fault("Invalid request body")},
-	{"parts, huge headers", sent{contentType: partsType, body: parts("content; filename=\"" + strings.Repeat("a", 1<<20) + "\": x")}, fault("Invalid request body")},
+	{"parts, a field that is too long", sent{contentType: partsType, body: parts("filename: "+strings.Repeat("b", fields.ValueMax+1), "content: x")}, fault(`Invalid request body: the field "filename" can have at most 64 KiB. Shorten it`)},
+	{"parts, very many", sent{contentType: partsType, body: parts(append(manyParts(10_000), "content: x")...)}, fault("Invalid request body: a form can have at most 1000 parts. Send fewer in one request")},
+	{"parts, huge headers", sent{contentType: partsType, body: parts("content; filename=\"" + strings.Repeat("a", 1<<20) + "\": x")}, fault("Invalid request body: the headers of a form's part can have at most 64 KiB. Shorten them")},
 	{"parts, no boundary", sent{contentType: "multipart/form-data", body: parts("content: x")}, fault("Invalid request body: the header Content-Type must be multipart/form-data with one boundary")},
 	{"parts, other boundary", sent{contentType: "multipart/form-data; boundary=C", body: parts("content: x")}, fault("Invalid request body: the header Content-Type must be multipart/form-data with the boundary that precedes each part of the body")},
 	{"parts, broken off", sent{contentType: partsType, body: strings.TrimSuffix(parts("file; filename=\"a\": x"), "--B--\r\n")}, fault("Invalid request body")},
@@ -286,7 +286,7 @@ var createTests = []struct {
 	{"json, not UTF-8", sent{contentType: jsonType, body: "{\"content\":\"\xe9\"}"}, fault(otherCharset)},
 	{"json, Latin-1", sent{contentType: jsonType + "; charset=iso-8859-1", body: "{\"content\":\"\xe9\"}"}, text("é")},
 	{"xml, Latin-1", sent{contentType: "text/xml", body: "<?xml version='1.0' encoding='ISO-8859-1'?><p><content>\xe9</content></p>"}, text("é")},
-	{"json, nested too deep", sent{contentType: jsonType, body: `{"a":` + strings.Repeat("[", 100_000)}, fault("Invalid request body")},
+	{"json, nested too deep", sent{contentType: jsonType, body: `{"a":` + strings.Repeat("[", 100_000)}, fault("Invalid request body: JSON with fields can be nested at most 1000 levels deep. Remove the nested members")},
 	{"json, escapes count as sent", sent{contentType: jsonType, body: `{"content":"` + strings.Repeat(`\u0041`, (testLimit+framingMax)/6) + `"}`}, fault("Request Entity Too Large")},
 	{"json, many MiB", sent{contentType: jsonType, body: `{"content":"` + strings.Repeat(`\n`, testLimit/2) + `"}`}, text(strings.Repeat("\n", testLimit/2))},
 	{"json, very many members", sent{contentType: jsonType, body: `{` + strings.Repeat(`"a":1,`, 10_000) + `"content":"x"}`}, text("x")},

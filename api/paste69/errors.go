@@ -13,6 +13,10 @@ import (
 	"ringbin/storage/errcode"
 )
 
+const codeInvalidName = "name_invalid"
+
+const textUnavailable = "The service is temporarily unavailable, please try again later"
+
 // errorTexts are the messages for clients.
 var errorTexts = web.Messages{Codes: map[string]string{
 	errcode.AuthMissing:       "API key required",
@@ -27,12 +31,13 @@ var errorTexts = web.Messages{Codes: map[string]string{
 	errcode.NeverNeedsKey:     "Permanent pastes require an API key",
 	errcode.ExpiryNotFuture:   "Expiration time must be in the future",
 	errcode.ExpiryInvalid:     "Invalid expiration format",
-	errcode.OwnedLimitReached: "The account has reached its limit of pastes or short links",
-	errcode.KeyLimitReached:   "The account has reached its limit of API keys",
+	codeInvalidName:           textName,
+	errcode.ScopeMissing:      "Not authorized",
+	errcode.IDTaken:           textUnavailable,
 	errcode.ContentBlocked:    "This content is refused",
 	errcode.KeyRequestsClosed: "API key requests are closed on this server. Ask its operator for a key",
 	errcode.MailFailed:        "Failed to send verification email",
-	errcode.NoLeader:          "The service is temporarily unavailable, please try again later",
+	errcode.NoLeader:          textUnavailable,
 	errcode.IncompleteBody:    "Invalid request body",
 	errcode.EndpointNotFound:  "Not found",
 }, Kinds: map[storage.Kind]string{
@@ -40,12 +45,12 @@ var errorTexts = web.Messages{Codes: map[string]string{
 	storage.KindUnauthenticated: "Invalid API key",
 	storage.KindForbidden:       "Not authorized",
 	storage.KindNotFound:        "Not found",
-	storage.KindConflict:        "The service is temporarily unavailable, please try again later",
+	storage.KindConflict:        textUnavailable,
 	storage.KindPrecondition:    "Precondition Failed",
-	storage.KindTooLarge:        "Request Entity Too Large",
+	storage.KindTooLarge:        textTooLarge,
 	storage.KindRange:           "Requested Range Not Satisfiable",
 	storage.KindRateLimited:     "Rate limit exceeded, please try again later",
-	storage.KindUnavailable:     "The service is temporarily unavailable, please try again later",
+	storage.KindUnavailable:     textUnavailable,
 	storage.KindUnknown:         "The outcome of the request is unknown, please check before trying again",
 	storage.KindFull:            "There is not enough free space for the content",
 }}
@@ -88,12 +93,13 @@ func (d *Dialect) WriteError(w http.ResponseWriter, r *http.Request, err error) 
 	}
 	if wantsPlainLink(r) { // a person at a command line
 		message = userMessage(err, message)
+	} else {
+		web.SetErrorDetail(h, message, err)
 	}
 	_ = web.WriteJSON(w, status, errorBody{Error: message, Code: web.QuotaCode(err)}) // can't fail: only strings and a bool
 }
 
-// userMessage returns the error message to show to a person. For a paste that is too large, it names
-// the size limit, which the API's message omits.
+// userMessage returns the error message to show to a person. It names the limit that the API's message omits.
 func userMessage(err error, message string) string {
 	e, _ := errors.AsType[*storage.Error](err)
 	if e == nil {
@@ -102,7 +108,7 @@ func userMessage(err error, message string) string {
 	if maximum, _ := e.Details["max_bytes"].(int64); e.Kind == storage.KindTooLarge && maximum > 0 {
 		return "The paste is larger than " + site.FormatSize(maximum) + ", which is the limit here"
 	}
-	return message
+	return web.WithDetail(message, err)
 }
 
 // errorResponse returns the status and the message for an error. Internal errors give clients no

@@ -35,7 +35,7 @@ func badRequestError(code, text string, err error) error {
 
 func tooLargeError(limit int64) error {
 	return &storage.Error{
-		Op: "paste69", Kind: storage.KindTooLarge, Code: errcode.PayloadTooLarge, Text: textTooLarge,
+		Op: "paste69", Kind: storage.KindTooLarge, Code: errcode.PayloadTooLarge,
 		Details: map[string]any{"max_bytes": limit},
 	}
 }

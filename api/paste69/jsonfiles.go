@@ -131,7 +131,7 @@ func (c *upload) isJSONForm(body io.Reader, contentType string) (bool, error) {
 			}
 			return hasSource, nil
 		case err != nil && storage.CodeOf(fields.ClientError(err)) == errcode.InvalidBody:
-			return false, badRequestError(errcode.InvalidBody, textMalformedJSON, nil)
+			return false, badRequestError(errcode.InvalidBody, fields.WithAdvice(textMalformedJSON, fields.ClientError(err)), nil)
 		case err != nil:
 			return false, fields.ClientError(err)
 		}

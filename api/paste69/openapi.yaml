@@ -672,6 +672,8 @@ components:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
     TooLarge:
       description: "Too large"
+      headers:
+        X-Error-Detail: {description: The message with the limit that was exceeded, schema: {type: string}}
       content:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
     KeyReused:

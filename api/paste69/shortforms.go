@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"slices"
@@ -139,7 +140,7 @@ func readKeyRequest(r *http.Request) (name, email string, err error) {
 		return "", "", badRequestError("email_invalid", textEmail, nil)
 	}
 	if name = strings.TrimSpace(naming.CleanText(name)); len(name) > personMax {
-		return "", "", badRequestError("name_invalid", textName, nil)
+		return "", "", storage.Invalid("paste69", codeInvalidName, "name", fmt.Sprintf("at most %d bytes", personMax))
 	}
 	return name, email, nil
 }

@@ -33,14 +33,14 @@ func readBody(r *http.Request, limit, contentMax int64) ([]byte, func(), error) 
 	case storage.CodeOf(err) == errcode.ExceedsMemory:
 		return nil, freeBody, err
 	case storage.KindOf(err) == storage.KindTooLarge:
-		return nil, freeBody, clientError(storage.KindTooLarge, tooLarge)
+		return nil, freeBody, contentTooLargeError(contentMax)
 	case storage.CodeOf(err) == errcode.IncompleteBody:
 		return nil, freeBody, unparsableBodyError(r.Header.Get("Content-Type"), err)
 	case err != nil:
 		return nil, freeBody, err
 	}
 	if hasTooManyFields(r.Header.Get("Content-Type"), body) {
-		return nil, freeBody, clientError(storage.KindTooLarge, tooLarge)
+		return nil, freeBody, tooManyFieldsError()
 	}
 	return formfields.StripBOM(body), freeBody, nil
 }
@@ -55,11 +55,14 @@ const (
 // unparsableBodyError returns the error for a body that can't be parsed as its Content-Type. Only malformed JSON has a
 // specific message in PasteWizard; all other bodies get "Unsupported content type".
 func unparsableBodyError(contentType string, err error) error {
+	if formfields.ExceedsLimit(err) {
+		return err
+	}
 	message := unsupportedType
 	if t, _ := web.MediaType(contentType); t == typeJSON {
 		message = invalidJSON + ": the request body is incomplete"
 	}
-	return &storage.Error{Op: "pastewizard.readBody", Kind: storage.KindInvalid, Text: formfields.WithHeaderAdvice(message, err), Err: err}
+	return &storage.Error{Op: "pastewizard.readBody", Kind: storage.KindInvalid, Text: formfields.WithAdvice(message, err), Err: err}
 }
 
 // parseBody reads the fields of a body.

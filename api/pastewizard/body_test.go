@@ -91,7 +91,8 @@ func TestParseBody(t *testing.T) {
 		{name: "parts without an end", contentType: "multipart/form-data; boundary=x", body: strings.TrimSuffix(parts, "--x--\r\n"), fault: unsupportedType},
 		{
 			name: "too many parts", contentType: "multipart/form-data; boundary=x",
-			body: strings.Repeat("--x\r\nContent-Disposition: form-data; name=y\r\n\r\n\r\n", 1001) + "--x--\r\n", fault: unsupportedType,
+			body:  strings.Repeat("--x\r\nContent-Disposition: form-data; name=y\r\n\r\n\r\n", 1001) + "--x--\r\n",
+			fault: "Invalid request body: a form can have at most 1000 parts. Send fewer in one request",
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -32,6 +32,13 @@ const (
 	tryAgain          = "Try again later"
 )
 
+// Codes of the limits whose messages the contract fixes.
+const (
+	codeLongTitle    = "long_title"
+	codeLongPassword = "long_password"
+	codeManyFields   = "many_fields"
+)
+
 // messages are the API's texts for errors.
 var messages = web.Messages{Codes: map[string]string{
 	errcode.AuthMissing:      missingToken,
@@ -41,7 +48,11 @@ var messages = web.Messages{Codes: map[string]string{
 	errcode.PasswordAttempts: "Too many password attempts",
 	errcode.TokenNotFound:    "Token not found",
 	errcode.UserNotFound:     "User not found",
-	errcode.KeyLimitReached:  "User has too many tokens",
+	errcode.NotAuthorized:    insufficientScope,
+	errcode.ScopeMissing:     insufficientScope,
+	codeLongTitle:            titleTooLong,
+	codeLongPassword:         passwordTooLong,
+	codeManyFields:           tooLarge,
 	errcode.NoteExpired:      "Paste has expired",
 	errcode.NoteBurned:       "Paste has already been burned",
 	errcode.EndpointNotFound: "Unknown endpoint",
@@ -77,6 +88,18 @@ func invalidFieldError(field string) error {
 	return &storage.Error{Op: "pastewizard.invalidFieldError", Kind: storage.KindInvalid, Field: field}
 }
 
+// fieldLimitError returns the error for a field that exceeds a limit. `want` describes a valid value.
+func fieldLimitError(code string, field fieldName, want string) *storage.Error {
+	return storage.Invalid("pastewizard.fieldLimitError", code, string(field), want)
+}
+
+// contentTooLargeError returns the error for content of more than limit bytes.
+func contentTooLargeError(limit int64) error {
+	return &storage.Error{
+		Op: "pastewizard.contentTooLargeError", Kind: storage.KindTooLarge, Code: errcode.PayloadTooLarge, Details: map[string]any{"max_bytes": limit},
+	}
+}
+
 // WriteError writes an error in the API's format.
 func (d *Dialect) WriteError(w http.ResponseWriter, _ *http.Request, err error) {
 	w.Header().Set("Cache-Control", "no-store")
@@ -88,6 +111,7 @@ func writeErrorBody(w http.ResponseWriter, err error) {
 	h := w.Header()
 	status, message := errorResponse(err)
 	body := errorBody{Error: message, Code: web.QuotaCode(err)}
+	web.SetErrorDetail(h, message, err)
 	e, _ := errors.AsType[*storage.Error](err)
 	switch status {
 	case http.StatusUnauthorized:
@@ -130,7 +154,7 @@ func errorResponse(err error) (status int, message string) {
 	case http.StatusServiceUnavailable, http.StatusInsufficientStorage, http.StatusConflict:
 		return http.StatusServiceUnavailable, tryAgain // PasteWizard has neither 507 nor 409; a retry may succeed
 	case http.StatusBadRequest:
-		if e.Text == "" && e.Field != "" {
+		if e.Text == "" && e.Field != "" && messages.Codes[e.Code] == "" {
 			return status, "Invalid " + e.Field
 		}
 	}

@@ -2,13 +2,21 @@ package pastewizard
 
 import (
 	"bytes"
+	"fmt"
 
 	"ringbin/api/web"
+	"ringbin/storage"
 )
 
 // fieldsMax limits the fields of a body, and the values nested in them. The largest body has room for millions,
 // which would take seconds to parse, and that happens before a token in the body is checked.
 const fieldsMax = 100_000
+
+func tooManyFieldsError() error {
+	e := fieldLimitError(codeManyFields, "body", fmt.Sprintf("at most %d fields and nested values", fieldsMax))
+	e.Kind = storage.KindTooLarge
+	return e
+}
 
 // hasTooManyFields counts the separators in a JSON or URL-encoded body, which may be malformed.
 // Multipart forms have a limit of their own.

@@ -3,6 +3,7 @@ package pastewizard
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"math"
 	"net/netip"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	formfields "ringbin/api/web/fields"
 	"ringbin/node/service/notes"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -62,6 +64,11 @@ func (in *input) fail(err error) { in.err = cmp.Or(in.err, err) }
 // addFault records that a field has an invalid value.
 func (in *input) addFault(name fieldName) { in.fail(invalidFieldError(string(name))) }
 
+// addLimitFault records that a field is outside its limits. `want` describes a valid value.
+func (in *input) addLimitFault(name fieldName, want string) {
+	in.fail(fieldLimitError(errcode.InvalidParameter, name, want))
+}
+
 // text returns a text field; "" if it was not sent.
 func (in *input) text(name fieldName) string {
 	text, ok := in.fields[name].asText()
@@ -97,7 +104,7 @@ func (in *input) parseNumber(name fieldName, minimum, maximum int64) *int64 {
 	v := in.fields[name]
 	n, ok := web.ParseUint(v.text+string(v.raw), maximum)
 	if !ok || n < minimum {
-		in.addFault(name)
+		in.addLimitFault(name, fmt.Sprintf("a whole number from %d to %d", minimum, maximum))
 		return nil
 	}
 	return &n
@@ -120,7 +127,7 @@ func (in *input) parseNoteID() string {
 func (in *input) parseTitle() string {
 	title := in.text("title")
 	if utf8.RuneCountInString(title) > titleMax {
-		in.fail(badRequestError(titleTooLong))
+		in.fail(fieldLimitError(codeLongTitle, "title", fmt.Sprintf("at most %d characters", titleMax)))
 	}
 	return title
 }
@@ -144,7 +151,7 @@ func (in *input) parseContent() []byte {
 // check this before all other fields.
 func (in *input) checkSize(contentMax int64) {
 	if int64(len(in.fields["content"].text)) > contentMax {
-		in.fail(clientError(storage.KindTooLarge, tooLarge))
+		in.fail(contentTooLargeError(contentMax))
 	}
 }
 
@@ -152,7 +159,7 @@ func (in *input) checkSize(contentMax int64) {
 func (in *input) parseLanguage() string {
 	language := in.text("language")
 	if !isLanguageName(language) {
-		in.addFault("language")
+		in.addLimitFault("language", fmt.Sprintf("1 to %d letters, digits and characters of +#._-", languageMax))
 	}
 	return language
 }
@@ -222,7 +229,7 @@ func parseSeconds(word string) (time.Duration, bool) {
 func (in *input) parsePassword() string {
 	password := in.text("password")
 	if len(password) > passwordMax {
-		in.fail(badRequestError(passwordTooLong))
+		in.fail(fieldLimitError(codeLongPassword, "password", fmt.Sprintf("at most %d bytes", passwordMax)))
 	}
 	return password
 }
@@ -241,7 +248,7 @@ func (in *input) parseTokenID() int64 {
 func (in *input) parseName() string {
 	name := in.text("name")
 	if name == "" || utf8.RuneCountInString(name) > nameMax {
-		in.addFault("name")
+		in.addLimitFault("name", fmt.Sprintf("1 to %d characters", nameMax))
 	}
 	return name
 }

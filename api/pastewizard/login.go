@@ -7,6 +7,7 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/site/dashboard"
+	"ringbin/api/site/forms"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/limits"
 	"ringbin/storage"
@@ -48,7 +49,6 @@ func (v *visit) newLoginPage(to string) loginPage {
 const (
 	keyRefused     = "This key is not known. It may have expired or been revoked"
 	accountRefused = "This account is disabled. Contact the operator"
-	loginsRefused  = "This key has reached its limit of sessions. Log out of one first"
 )
 
 // explainRefusedKey returns the message for a key that opened no session. It depends only on the form of the key.
@@ -93,7 +93,7 @@ func (v *visit) login() error {
 			page.Wrong = accountRefused
 		}
 	case storage.CodeOf(err) == errcode.SessionLimit:
-		page.Wrong = loginsRefused
+		_, page.Wrong = forms.ExplainError(err)
 	default:
 		return err
 	}

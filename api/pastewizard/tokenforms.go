@@ -136,8 +136,9 @@ func explainRefusal(err error) (status int, message string) {
 
 	status, message = errorResponse(err)
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Text == "" && fieldAdvice[e.Field] != "" {
-		message += ": " + fieldAdvice[e.Field]
+		return status, message + ": " + fieldAdvice[e.Field]
 	}
+	message = web.WithDetail(message, err)
 	return status, message
 }
 

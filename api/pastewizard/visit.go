@@ -113,7 +113,7 @@ func (d *Dialect) WritePageError(w http.ResponseWriter, r *http.Request, err err
 	v := &visit{Visit: d.forms.NewVisit(w, r, nil), d: d}
 	_, _ = d.fillPageFooter(v.Visit) // never fails
 	_ = v.loadLogin()                // on failure, the page is shown without the user's name
-	if d.pages.frame.ShowError(w, r, v.Site, site.Problem{Status: status, Message: message}, err) != nil {
+	if d.pages.frame.ShowError(w, r, v.Site, site.Problem{Status: status, Message: web.WithDetail(message, err)}, err) != nil {
 		w.WriteHeader(http.StatusInternalServerError)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"ringbin/api/web"
+	"ringbin/node/service/explain"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 )
@@ -102,7 +103,7 @@ var errorResponses = map[string]errorResponse{
 	codeNoPart:                {416, "InvalidPartNumber", "The object has no part with this number"},
 	errcode.InvalidPartOrder:  {400, "InvalidPartOrder", "The parts must be listed in ascending order"},
 	errcode.KeyTooLong:        {400, "KeyTooLongError", "An object key must not exceed 1024 bytes"},
-	errcode.MetadataTooLarge:  {400, "MetadataTooLarge", "The x-amz-meta- headers must not exceed 2048 bytes in total"},
+	errcode.MetadataTooLarge:  {400, "MetadataTooLarge", "The x-amz-meta- headers must not exceed 2048 bytes in total, and all stored headers 8192"},
 	errcode.NoSuchBucket:      {404, "NoSuchBucket", "The bucket does not exist. Clients must use path-style addressing unless the nodes run with --s3-domain"},
 	errcode.NoSuchKey:         {404, "NoSuchKey", "There is no object of this name"},
 	errcode.NoSuchUpload:      {404, "NoSuchUpload", "The multipart upload does not exist. It may have been completed or aborted, or have expired"},
@@ -110,8 +111,8 @@ var errorResponses = map[string]errorResponse{
 	errcode.PublicBlocked:     {403, "AccessDenied", "The public access block of the bucket refuses rights for everybody"},
 	errcode.PartTooSmall:      {400, "EntityTooSmall", "Every part except the last must be at least 5 MiB"},
 	errcode.SizeMismatch:      {400, "InvalidRequest", "The total size of the parts does not match x-amz-mp-object-size"},
-	errcode.TooManyBuckets:    {400, "TooManyBuckets", "The account has reached its limit of buckets: delete one first"},
-	errcode.TooManyUploads:    {403, "AccessDenied", "The account has 1000 incomplete multipart uploads: complete or abort some"},
+	errcode.TooManyBuckets:    {400, "TooManyBuckets", ""},
+	errcode.TooManyUploads:    {403, "AccessDenied", ""},
 }
 
 const lockedText = "The version is locked until its date, or has a legal hold. Only a key with the scope bypass can remove a legal hold, " +
@@ -201,8 +202,25 @@ func errorResponseFor(err error) errorResponse {
 		r.text = fmt.Sprintf("%s: %v", e.Field, e.Details[e.Field])
 	case e.Field != "":
 		r.text += ": " + e.Field
+	case e.Code == errcode.PayloadTooLarge && e.Details["max_bytes"] != nil:
+		r.text = fmt.Sprintf("The body is larger than the limit of %v bytes: use a multipart upload with smaller parts", e.Details["max_bytes"])
+	case explain.Limit(e) != "":
+		r.text = explain.Limit(e)
+	case !found:
+		r.text = explain.ErrorOr(e, r.text)
 	}
 	return r
+}
+
+// withMessage gives an error S3's message if the web pages would have none for it.
+func withMessage(err error) error {
+	e, ok := errors.AsType[*storage.Error](err)
+	if !ok || explain.Knows(e) || errorResponses[e.Code].text == "" {
+		return err
+	}
+	explained := *e
+	explained.Text = errorResponseFor(err).text
+	return &explained
 }
 
 // WriteError writes an error in S3's format.

@@ -26,6 +26,10 @@ var uploading = []string{"PutObject", "CreateMultipartUpload", "UploadPart", "Co
 func (d *Dialect) ServeDashboardUpload(w http.ResponseWriter, r *http.Request, caller accounts.Caller, bucket, key string) error {
 	c := d.newCallForUser(w, r, caller, bucket, key)
 	defer c.recordTarget()
+	return withMessage(c.serveDashboardUpload())
+}
+
+func (c *call) serveDashboardUpload() error {
 	op, err := c.findOperation()
 	if err != nil {
 		return err
@@ -46,7 +50,7 @@ func (d *Dialect) ServeDashboardUpload(w http.ResponseWriter, r *http.Request, c
 	if op.name == "CreateMultipartUpload" { // refuse an unavailable name now, not after the last part
 		to, err := c.parseWriteHeaders()
 		if err == nil {
-			err = c.s.Objects.Check(c.r.Context(), caller, to, -1)
+			err = c.s.Objects.Check(c.r.Context(), c.caller, to, -1)
 		}
 		if err != nil {
 			return err
@@ -66,7 +70,7 @@ func (d *Dialect) StoreFile(r *http.Request, caller accounts.Caller, bucket, key
 	}
 	c.r.ContentLength, c.r.Body = -1, io.NopCloser(file.Value)
 	_, err := c.storeFormFile(0)
-	return err
+	return withMessage(err)
 }
 
 func (d *Dialect) newCallForUser(w http.ResponseWriter, r *http.Request, caller accounts.Caller, bucket, key string) *call {

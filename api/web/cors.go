@@ -25,7 +25,7 @@ var corsRequestHeaders = []string{
 // corsResponseHeaders are the response headers that a page may read, besides those that browsers always show.
 var corsResponseHeaders = []string{
 	"Accept-Ranges", "Content-Disposition", "Content-Length", "Content-Range", "ETag", "Location", "WWW-Authenticate",
-	"Idempotency-Replayed", "Idempotency-Supported", "X-Content-Hash", "X-Node", "X-Outcome", "X-Request-Id",
+	"Idempotency-Replayed", "Idempotency-Supported", "X-Content-Hash", "X-Error-Detail", "X-Node", "X-Outcome", "X-Request-Id",
 	"RateLimit-Limit", "RateLimit-Remaining", "RateLimit-Reset", "Retry-After",
 	"Tus-Extension", "Tus-Max-Size", "Tus-Resumable", "Tus-Version", "Upload-Expires", "Upload-Length", "Upload-Metadata", "Upload-Offset",
 	"X-Ignored-Files", "X-Url-Delete",

@@ -5,8 +5,11 @@ import (
 	"errors"
 	"math"
 	"net/http"
+	"slices"
 	"strconv"
+	"strings"
 
+	"ringbin/node/service/explain"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 )
@@ -109,10 +112,39 @@ type Messages struct {
 	Kinds map[storage.Kind]string
 }
 
-// MessageFor returns the text for an error. It returns the error's own text, or else the text for the
-// error's code, or else the text for its kind. If there is no text, it returns "".
+// MessageFor returns the error's own text, or else the text for its code, or else that of [explain.ErrorOr]. If there is
+// no text, it returns "".
 func (m Messages) MessageFor(e *storage.Error) string {
-	return cmp.Or(e.Text, m.Codes[e.Code], m.Kinds[e.Kind])
+	return cmp.Or(e.Text, m.Codes[e.Code], explain.ErrorOr(e, m.Kinds[e.Kind]))
+}
+
+// WithDetail completes a message that the contract of an emulated API fixes, if it omits a limit or the valid values
+// of a field.
+func WithDetail(message string, err error) string {
+	e, ok := errors.AsType[*storage.Error](err)
+	if !ok || slices.Contains(kindsWithoutDetail, e.Kind) {
+		return message
+	}
+
+	detail := cmp.Or(e.Text, explain.Limit(e), explain.Field(e))
+	switch {
+	case strings.Contains(message, detail):
+		return message
+	case strings.HasPrefix(detail, message):
+		return detail
+	}
+	return strings.TrimSuffix(message, ".") + ". " + detail
+}
+
+// kindsWithoutDetail are those whose reason an API may hide on purpose.
+var kindsWithoutDetail = []storage.Kind{storage.KindInternal, storage.KindCorrupt, storage.KindUnauthenticated, storage.KindNotFound}
+
+// SetErrorDetail sends [WithDetail] in the header X-Error-Detail if it adds to the message, because the same contracts
+// allow no further members in the body.
+func SetErrorDetail(h http.Header, message string, err error) {
+	if complete := WithDetail(message, err); complete != message {
+		h.Set("X-Error-Detail", complete)
+	}
 }
 
 // codeInvalidEncoding is the error code for a body whose Content-Encoding cannot be decoded.

@@ -63,7 +63,7 @@ func (t *tx) putQuotaAccount(a Account) {
 // account. This also keeps clients with a key from uploading to the anonymous account,
 // where uploads are free.
 func requireOwnAccount(h Header, account string) {
-	refuseIf(h.Actor != (Actor{}) && h.Actor.Account != account, storage.KindForbidden, "not_own_account")
+	refuseIf(h.Actor != (Actor{}) && h.Actor.Account != account, storage.KindForbidden, errcode.NotOwnAccount)
 }
 
 func emailKey(email string) []byte { return key(tableEmails).str(strings.ToLower(email)) }

@@ -52,12 +52,9 @@ type UpdateToken struct {
 	Scopes        *[]string `cbor:"3,keyasint,omitempty"`
 	RatePerMinute *int64    `cbor:"4,keyasint,omitempty"` // 0: no limit
 	// IfScopes are the scopes from which the sender has derived Scopes. If it is not empty and the token has others by
-	// now, the command is refused with [CodeScopesChanged], so that it restores no scope that was removed in between.
+	// now, the command is refused with [errcode.ScopesChanged], so that it restores no scope that was removed in between.
 	IfScopes []string `cbor:"5,keyasint,omitempty"`
 }
-
-// CodeScopesChanged is the error code for an [UpdateToken] whose IfScopes are outdated.
-const CodeScopesChanged = "scopes_changed"
 
 func (c UpdateToken) requiredLevel() Level {
 	if len(c.IfScopes) > 0 {
@@ -112,7 +109,7 @@ func (t *tx) updateToken(h Header, c UpdateToken) Key {
 	t.requireAdmin(h)
 	k, ok := readToken(t, c.Number)
 	refuseMissingIf(!ok || k.Revoked != 0)
-	refuseIf(len(c.IfScopes) > 0 && !slices.Equal(c.IfScopes, k.Scopes), storage.KindPrecondition, CodeScopesChanged)
+	refuseIf(len(c.IfScopes) > 0 && !slices.Equal(c.IfScopes, k.Scopes), storage.KindPrecondition, errcode.ScopesChanged)
 
 	had := slices.Contains(k.Scopes, TokenAdmin)
 	assignIfSet(&k.Name, c.Name)

@@ -16,7 +16,7 @@ func TestUpdateTokenRestoresNoScopeThatWasRemovedInBetween(t *testing.T) {
 
 	late := UpdateToken{Number: 1, Scopes: new([]string{TokenRead, TokenWrite, TokenAdmin}), IfScopes: read}
 	equal(t, "level", RequiredLevel(late), Level8)
-	w.refused(Header{}, late, storage.KindPrecondition, CodeScopesChanged)
+	w.refused(Header{}, late, storage.KindPrecondition, "scopes_changed")
 
 	want := []string{TokenRead, TokenWrite}
 	equal(t, "scopes", mustBe[Key](w, UpdateToken{Number: 1, Scopes: &want, IfScopes: []string{TokenRead}}).Scopes, want)

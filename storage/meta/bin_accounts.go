@@ -33,8 +33,10 @@ const (
 	binsMax        = 1_000_000
 	collectionsMax = 10_000
 	schemaDocsMax  = 10_000
-	leavingMax     = 16 // deleted collections whose bins are still indexed under them
 )
+
+// LeavingCollectionsMax limits the deleted collections of an account whose bins are still indexed under them.
+const LeavingCollectionsMax = 16
 
 // RequestsMax is the largest number of requests that one ReserveRequests can reserve.
 const RequestsMax = 1_000_000_000

@@ -126,7 +126,7 @@ func (t *tx) deleteCollection(h Header, c DeleteCollection) Collection {
 	prefix := collectionBinsPrefix(n.Account, n.ID)
 	bins := table.Keys(t, prefix, table.PrefixEnd(prefix), 1)
 	if len(bins) > 0 {
-		refuseIf(len(has.Leaving) >= leavingMax, storage.KindUnavailable, "busy")
+		refuseIf(len(has.Leaving) >= LeavingCollectionsMax, storage.KindUnavailable, errcode.Busy)
 		has.Leaving = append(has.Leaving, n.ID)
 		t.scheduleRemoval(t.now.Settled, dueCollection, collectionCleanupJobID(n.Account, n.ID))
 	}

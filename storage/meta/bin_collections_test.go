@@ -341,19 +341,19 @@ func TestLeavingMax(t *testing.T) {
 	t.Parallel()
 	w := newCluster(t)
 	last := ""
-	for i := range leavingMax + 1 {
+	for i := range LeavingCollectionsMax + 1 {
 		last = w.collection(fmt.Sprint(i)).ID
 		c := w.newBin(1)
 		c.Collection = last
 		w.must(c)
-		if i < leavingMax {
+		if i < LeavingCollectionsMax {
 			w.must(DeleteCollection{Account: "ann", ID: last})
 		}
 	}
 	w.refused(Header{}, DeleteCollection{Account: "ann", ID: last}, storage.KindUnavailable, "busy")
 	w.sweep(10)
 	w.must(DeleteCollection{Account: "ann", ID: last})
-	equal(t, "all", len(w.listed(BinList{Limit: 100})), leavingMax+1)
+	equal(t, "all", len(w.listed(BinList{Limit: 100})), LeavingCollectionsMax+1)
 }
 
 // TestBinLimits checks that an account can reach each limit and not exceed it.

@@ -203,9 +203,6 @@ func IsBucketName(name string) bool {
 		strings.Contains(edge, name[:1]) && strings.Contains(edge, name[len(name)-1:])
 }
 
-// codeConfigChanged is the error code for a conditional change of a configuration that another client has changed.
-const codeConfigChanged = "configuration_changed"
-
 // isIPv4Address reports whether name is an IPv4 address. IPv6 needs no check, because bucket names have no colons.
 func isIPv4Address(name string) bool {
 	parts := strings.Split(name, ".")
@@ -298,7 +295,7 @@ func (t *tx) createBucket(h Header, c CreateBucket) Bucket {
 
 func (t *tx) updateBucket(h Header, c UpdateBucket) none {
 	b := t.requireManagedBucket(h, c.Name, c.Needs()...)
-	refuseIf(c.IfRules != nil && !slices.EqualFunc(*c.IfRules, b.Rules, ExpiryRule.Equal), storage.KindConflict, codeConfigChanged)
+	refuseIf(c.IfRules != nil && !slices.EqualFunc(*c.IfRules, b.Rules, ExpiryRule.Equal), storage.KindConflict, errcode.ConfigurationChanged)
 	b.Options = b.Options&^c.Options.Clear | c.Options.Set
 	if c.Block != nil {
 		b.Block = *c.Block

@@ -218,7 +218,7 @@ func (t *tx) setWebhook(_ Header, c SetWebhook) none {
 	refuseInvalidIf(c.URL == "" || len(c.URL) > WebhookURLMax, "url", "1 to 1024 bytes")
 	refuseInvalidIf(len(c.Sealed) > sealedMax, "sealed", "at most 1024 bytes")
 	v, ok := webhooks.Get(t, c.Name)
-	refuseIf(len(c.Was) > 0 && !bytes.Equal(v.Sealed, c.Was), storage.KindConflict, "target_changed")
+	refuseIf(len(c.Was) > 0 && !bytes.Equal(v.Sealed, c.Was), storage.KindConflict, errcode.TargetChanged)
 	if !ok {
 		all := []byte{tableWebhooks}
 		refuseInvalidIf(len(table.Keys(t, all, table.PrefixEnd(all), WebhooksMax)) == WebhooksMax, "name", "there are 100 targets: remove one first")

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -26,14 +27,13 @@ type PutMasterKey struct {
 }
 
 func (t *tx) putMasterKey(_ Header, c PutMasterKey) none {
-	const changed = "master_key_changed"
 	all, n := slices.Clone(t.cache.masterKeys), c.Key.Number
 	refuseInvalidIf(n < 1 || n > MasterKeysMax || len(c.Key.Sealed) == 0 || len(c.Key.Sealed) > wrappedKeyMax, "key", "a sealed key with a number from 1 to 1000")
 	if len(c.Was) == 0 {
-		refuseIf(n != int64(len(all))+1, storage.KindConflict, changed)
+		refuseIf(n != int64(len(all))+1, storage.KindConflict, errcode.MasterKeyChanged)
 		all = append(all, c.Key)
 	} else {
-		refuseIf(n > int64(len(all)) || !bytes.Equal(all[n-1].Sealed, c.Was), storage.KindConflict, changed)
+		refuseIf(n > int64(len(all)) || !bytes.Equal(all[n-1].Sealed, c.Was), storage.KindConflict, errcode.MasterKeyChanged)
 		all[n-1] = c.Key
 	}
 	table.Put(t, singletonKey(singleMasterKeys), all)

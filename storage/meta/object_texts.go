@@ -6,6 +6,7 @@ import (
 
 	"ringbin/storage"
 	"ringbin/storage/access"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -73,7 +74,7 @@ func (t *tx) setBucketText(h Header, c SetBucketText) none {
 	refuseInvalidIf(c.Kind == "" || len(c.Kind) > 20 || strings.IndexByte(c.Kind, 0) >= 0, "kind", "1 to 20 bytes without NUL")
 	if c.IfText != nil {
 		old, _ := bucketTexts.Get(t, BucketText{Number: b.Number, Kind: c.Kind}.id())
-		refuseIf(!bytes.Equal(*c.IfText, old.Text), storage.KindConflict, codeConfigChanged)
+		refuseIf(!bytes.Equal(*c.IfText, old.Text), storage.KindConflict, errcode.ConfigurationChanged)
 	}
 	refuseInvalidIf((c.Kind == TextPolicy && len(c.Text) > 0) != (len(c.Grants)+len(c.Policy) > 0), "grants", "those of a policy")
 	if c.Kind == TextPolicy {

@@ -109,7 +109,7 @@ func (t *tx) addReport(_ Header, c AddReport) ReportAdded {
 	r, _ := table.Get[Reported](t, c.Item.reportKey())
 	refuseMissingIf(t.cache.settings.shouldHideReportedItem(r))
 	if len(r.Reports) == 0 {
-		refuseIf(t.counts.Reports >= ReportedMax, storage.KindUnavailable, "reports_full")
+		refuseIf(t.counts.Reports >= ReportedMax, storage.KindUnavailable, errcode.ReportsFull)
 		t.counts.Reports++
 		t.appendActivity(Activity{Kind: ActivityReported, Subject: s.Title()})
 	}

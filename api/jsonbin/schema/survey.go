@@ -40,7 +40,7 @@ type measure struct {
 
 // Reasons that several checks give.
 const (
-	tooCostly = "the schema's patterns, enums and URLs are too costly together"
+	tooCostly = "the schema's patterns, enums and URLs are too costly together: the limit is about 4 MiB of enums and URLs, or 500 Unicode classes"
 	needsURI  = "must be a URI reference, with special characters percent-encoded"
 )
 

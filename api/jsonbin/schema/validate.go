@@ -3,6 +3,7 @@ package schema
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"regexp"
 	"runtime"
@@ -32,6 +33,11 @@ const (
 
 // ErrTooCostly is the error for a validation that exceeds its time or a limit.
 var ErrTooCostly = errors.New("the validation is too costly")
+
+// TimeLimit describes the limit that [ErrTooCostly] usually reports, for clients.
+func TimeLimit() string {
+	return fmt.Sprintf("Validating a record can take at most %v of CPU time for each MiB", cpuMax)
+}
 
 // Mismatch describes the first value of a record that its schema refuses.
 type Mismatch struct{ path, text string }

@@ -9,6 +9,7 @@ import (
 
 	"ringbin/api/site"
 	"ringbin/api/web"
+	"ringbin/node/service/explain"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 )
@@ -17,27 +18,18 @@ import (
 var messages = web.Messages{Codes: map[string]string{
 	errcode.ScopeMissing:        "The key that you logged in with does not have permission for this. Log in with a full-access key, or by email if the login page offers it. Otherwise, ask the operator for full access",
 	errcode.AuthMissing:         "The key that you logged in with does not have permission for this. Log in with a full-access key, or by email if the login page offers it. Otherwise, ask the operator for full access",
-	errcode.NotAuthorized:       "This belongs to another account",
 	errcode.InsufficientBalance: "Your balance is too low",
 	errcode.ExpiryInvalid:       "Invalid expiry: enter a duration such as 7 days or 12h",
-	errcode.ExpiryNotFuture:     "The expiry must be in the future",
 	errcode.NeverNeedsKey:       "This server requires an expiry",
 	errcode.EmailTaken:          "Another account already uses this email address",
-	errcode.KeyLimitReached:     "The account has reached its limit of keys. Revoke one first",
-	errcode.OwnedLimitReached:   "The account has reached its limit of pastes or links. Delete some first",
 	errcode.IdempotencyConflict: "This reference was already used for a different amount or account. A reference is used only once, even after a reversal",
 	errcode.MaxCostExceeded:     "The price has increased, so nothing was charged. Reload the page to see the new price",
-	errcode.ContentBlocked:      "This content was taken down",
 	errcode.BucketExists:        "This bucket name is taken by another account. Choose a different name",
 	errcode.BucketOwned:         "You already own a bucket with this name",
 	errcode.BucketNotEmpty:      "The bucket is not empty. Delete its objects and their old versions first",
 	errcode.BucketState:         "Object lock requires versioning: enable versioning first, and do not suspend it afterwards",
-	errcode.ObjectLocked:        "This version is locked. It cannot be deleted before its retention date, and that date can only be extended",
-	errcode.ACLsDisabled:        "The bucket's ownership control disables ACLs, so only a bucket policy can make it public",
 	errcode.PublicBlocked:       "The bucket's public access block does not allow this",
-	errcode.RetainUntil:         "The retention date must be in the future, and within the longest lock period that this server allows",
 	errcode.UpgradeUnfinished:   "This feature is not available until all nodes have been upgraded",
-	errcode.AccountDeleted:      "This account is being deleted, or has been deleted",
 	errcode.HandedOver:          "This cluster was handed over to its standby",
 	errcode.NoLeader:            "The cluster has no quorum",
 }, Kinds: map[storage.Kind]string{
@@ -88,5 +80,5 @@ func ExplainError(err error) (status int, message string) {
 	if want, _ := e.Details[e.Field].(string); e.Field != "" && want != "" && e.Text == "" {
 		return status, strings.ReplaceAll(e.Field, "_", " ") + " must be " + want
 	}
-	return status, cmp.Or(messages.MessageFor(e), http.StatusText(status))
+	return status, cmp.Or(explain.Limit(e), messages.MessageFor(e), http.StatusText(status))
 }

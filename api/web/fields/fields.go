@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"ringbin/api/web/rawjson"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 )
@@ -69,6 +70,9 @@ const invalidBody = "Invalid request body"
 // It wraps the error with [MalformedBodyError], unless the error already has a storage.Kind. The result never
 // wraps io.EOF, which would look like the regular end of a body.
 func ClientError(err error) error {
+	if errors.Is(err, rawjson.ErrTooDeep) {
+		return tooDeepError()
+	}
 	if storage.KindOf(err) != storage.KindInternal {
 		return err
 	}
@@ -85,7 +89,7 @@ func (f *Field) Text() (string, error) {
 	case err != nil:
 		return "", ClientError(err)
 	case len(b) > ValueMax:
-		return "", MalformedBodyError(malformedError(f.Name, "above 64 KiB"))
+		return "", longValueError(f.Name)
 	}
 	return string(b), nil
 }

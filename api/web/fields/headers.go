@@ -23,12 +23,15 @@ func (e *HeaderError) Error() string { return "the header " + e.Header + " must 
 
 func invalidHeaderError(header, want string) error {
 	cause := &HeaderError{Header: header, Want: want}
-	return &storage.Error{Op: "fields.invalidHeaderError", Kind: storage.KindInvalid, Code: errcode.InvalidBody, Text: WithHeaderAdvice(invalidBody, cause), Err: cause}
+	return &storage.Error{Op: "fields.invalidHeaderError", Kind: storage.KindInvalid, Code: errcode.InvalidBody, Text: WithAdvice(invalidBody, cause), Err: cause}
 }
 
-// WithHeaderAdvice returns an API's message for a malformed form, followed by the [HeaderError] in err if there is one.
-func WithHeaderAdvice(message string, err error) string {
+// WithAdvice returns an API's message for a malformed form, followed by the [HeaderError] or the limit in err if there is one.
+func WithAdvice(message string, err error) string {
 	if e, ok := errors.AsType[*HeaderError](err); ok {
+		return message + ": " + e.Error()
+	}
+	if e, ok := errors.AsType[limitError](err); ok {
 		return message + ": " + e.Error()
 	}
 	return message

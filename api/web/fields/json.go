@@ -54,7 +54,7 @@ func (j *jsonFields) Next() (*Field, error) {
 			continue // a brace, or the comma between two members
 		}
 		if j.seen++; j.seen > membersMax {
-			return nil, malformedError("JSON", "more than 20000 members")
+			return nil, tooManyMembersError()
 		}
 		if f, err := j.readMember(); f != nil || err != nil {
 			return f, err

@@ -59,6 +59,8 @@ func (f *Parts) Next() (*Field, error) {
 	switch {
 	case err == io.EOF, f.body.ended && errors.Is(err, io.ErrUnexpectedEOF) && f.endsWithDelimiter(): //nolint:errorlint // a wrapped one is a failure
 		return nil, io.EOF
+	case f.body.exceeded, errors.Is(err, multipart.ErrMessageTooLarge): // a header that was cut short may look malformed
+		return nil, longPartHeadersError()
 	case f.hasOtherBoundary(err):
 		return nil, invalidHeaderError("Content-Type", "multipart/form-data with the boundary that precedes each part of the body")
 	case f.body.ended && errors.Is(err, io.ErrUnexpectedEOF):
@@ -69,7 +71,7 @@ func (f *Parts) Next() (*Field, error) {
 		return nil, err
 	}
 	if f.seen++; f.seen > PartsMax {
-		return nil, malformedError("multipart", "above 1000 parts")
+		return nil, tooManyPartsError()
 	}
 	f.part = part
 
@@ -158,18 +160,20 @@ func (f *Parts) endsWithDelimiter() bool {
 // It reports the end of the body as io.ErrUnexpectedEOF, because mime/multipart would take an io.EOF
 // within a part's headers for the end of the form.
 type meteredReader struct {
-	r       io.Reader
-	metered bool
-	left    int
-	ended   bool
-	tail    []byte // the last bytes that were read, up to tailMax
-	tailMax int
+	r        io.Reader
+	metered  bool
+	left     int
+	ended    bool
+	exceeded bool   // it has failed because of the limit
+	tail     []byte // the last bytes that were read, up to tailMax
+	tailMax  int
 }
 
 func (m *meteredReader) Read(p []byte) (int, error) {
 	if m.metered {
 		if m.left <= 0 {
-			return 0, malformedError("multipart", "headers above 64 KiB")
+			m.exceeded = true
+			return 0, longPartHeadersError()
 		}
 		p = p[:min(len(p), m.left)]
 	}

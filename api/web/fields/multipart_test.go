@@ -92,7 +92,7 @@ func TestPartHeaders(t *testing.T) {
 			got.name, got.filename = f.Name, f.Filename
 			got.value, err = f.Text()
 		}
-		if tt.faultyHeader == "" && (err != nil || got != want) || tt.faultyHeader != "" && !strings.Contains(WithHeaderAdvice("", err), tt.faultyHeader) {
+		if tt.faultyHeader == "" && (err != nil || got != want) || tt.faultyHeader != "" && !strings.Contains(WithAdvice("", err), tt.faultyHeader) {
 			t.Errorf("%q: %q, %v", tt.headers, got, err)
 		}
 	}

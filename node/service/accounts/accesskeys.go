@@ -5,12 +5,14 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
+	"errors"
 	"regexp"
 	"slices"
 
 	"ringbin/cluster"
 	"ringbin/node/internal/ids"
 	"ringbin/node/internal/secrets"
+	"ringbin/node/service/explain"
 	"ringbin/node/service/lists"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -337,7 +339,8 @@ func (s *Service) createOwnAccessKey(ctx context.Context, c Caller, k NewKey) (m
 	}
 	switch storage.CodeOf(err) {
 	case errcode.AccessKeyLimit: // CreateKey has one code for all limits
-		err = &storage.Error{Op: op, Kind: storage.KindInvalid, Code: errcode.KeyLimitReached, Text: "The account has reached its limit of JSONBin access keys. Revoke one first"}
+		refusal, _ := errors.AsType[*storage.Error](err)
+		err = &storage.Error{Op: op, Kind: storage.KindInvalid, Code: errcode.KeyLimitReached, Text: explain.Limit(refusal)}
 	case errcode.CollectionNotFound:
 		err = storage.Invalid(op, errcode.InvalidParameter, "collection", "the ID of one of the account's collections")
 	}

@@ -183,7 +183,7 @@ func (v BinVersion) checkReadable(op string) error {
 	case v.blocked:
 		return &storage.Error{Op: op, Kind: storage.KindForbidden, Code: errcode.ContentBlocked}
 	case !v.Found:
-		return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "version_not_found"}
+		return &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.VersionNotFound}
 	}
 	return nil
 }

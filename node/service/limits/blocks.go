@@ -112,7 +112,7 @@ func (s *Service) chargeMonthlyRequestQuota(ctx context.Context, c accounts.Call
 		return nil
 	})
 	if err == nil && !admitted {
-		err = &storage.Error{Op: "limits.AdmitBins", Kind: storage.KindForbidden, Code: errcode.QuotaExhausted}
+		err = &storage.Error{Op: "limits.AdmitBins", Kind: storage.KindForbidden, Code: errcode.QuotaExhausted, Details: map[string]any{"quota": quota}}
 	}
 	return err
 }

@@ -2,6 +2,7 @@ package limits
 
 import (
 	"errors"
+	"fmt"
 	"time"
 
 	"ringbin/node/fairshare"
@@ -32,7 +33,8 @@ func (s *Service) chargeDailyUploadBytes(tenant fairshare.Tenant, need, take int
 	}
 	_, err := takeTokens(s.rates.stored, tenant, allowancePer(24*time.Hour, daily), "ip", need, take)
 	if e, ok := errors.AsType[*storage.Error](err); ok {
-		e.Op, e.Text, e.Details["limit"] = "limits.TakeBytes", "Your IP address has reached the daily upload limit for requests without an API key", daily
+		e.Op, e.Details["limit"] = "limits.TakeBytes", daily
+		e.Text = fmt.Sprintf("Your IP address has reached the daily upload limit for requests without an API key, which is %d bytes. Use a key, or try again later", daily)
 	}
 	return err
 }

@@ -108,7 +108,7 @@ func (s *Service) CountWindow(ctx context.Context, q peer.WindowRequest) (peer.W
 	}
 	id, entry := s.state.Applied.RateCounterNode(keyPartition(q.Key)) // only after Within: older metadata may name another counter
 	if id != s.self() {
-		return peer.WindowReply{}, &storage.Error{Op: op, Kind: storage.KindConflict, Code: "not_the_counter"}
+		return peer.WindowReply{}, &storage.Error{Op: op, Kind: storage.KindConflict, Code: errcode.NotTheCounter}
 	}
 	return s.counter.grantRequests(q, entry, s.state.Running())
 }

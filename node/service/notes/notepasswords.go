@@ -168,7 +168,9 @@ func (a *attempts) tryReserveGuess(now time.Time) (taken bool, checked <-chan st
 	}
 	switch {
 	case len(a.wrong) >= a.max:
-		return false, nil, &storage.Error{Op: "notes.tryReserveGuess", Kind: storage.KindRateLimited, Code: errcode.PasswordAttempts}
+		return false, nil, &storage.Error{
+			Op: "notes.tryReserveGuess", Kind: storage.KindRateLimited, Code: errcode.PasswordAttempts, Details: map[string]any{"attempts": a.max},
+		}
 	case len(a.wrong)+a.checking < a.max:
 		a.checking++
 		return true, nil, nil

@@ -217,7 +217,7 @@ func (s *Service) findCopiedRange(ctx context.Context, c accounts.Caller, from S
 	size := found.Object.Size
 	length := cmp.Or(from.Length, size-from.Offset)
 	if from.Offset < 0 || length < 0 || from.Offset > size-length {
-		return copiedRange{}, &storage.Error{Op: op, Kind: storage.KindRange, Code: "invalid_range", Details: map[string]any{"size_bytes": size}}
+		return copiedRange{}, &storage.Error{Op: op, Kind: storage.KindRange, Code: errcode.InvalidRange, Details: map[string]any{"size_bytes": size}}
 	}
 	return copiedRange{found, from.Offset, length}, content.CheckSize(op, s.state.Settings().MaxUploadBytes, length)
 }

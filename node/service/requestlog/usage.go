@@ -11,6 +11,7 @@ import (
 	"ringbin/node/service/accounts"
 	"ringbin/storage"
 	"ringbin/storage/apilog"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -152,7 +153,7 @@ func (s *Service) Usage(ctx context.Context, c accounts.Caller, day int64) (*Usa
 	if err := accounts.RequireMasterKey(op, c); err != nil {
 		return nil, err
 	}
-	none := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: "usage_not_found"}
+	none := &storage.Error{Op: op, Kind: storage.KindNotFound, Code: errcode.UsageNotFound}
 	if day < max(s.oldestUsageDay(s.state.Applied.Now()), 1) || day > apilog.EpochDay(s.state.ClusterTime()) {
 		return nil, none
 	}

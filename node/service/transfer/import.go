@@ -3,12 +3,14 @@ package transfer
 import (
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"regexp"
 	"slices"
 
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
+	"ringbin/node/service/explain"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
@@ -138,7 +140,8 @@ func explainImportError(err error) error {
 	case errcode.SchemaNotFound:
 		return invalidParameterError(opImport, "schema", "a schema doc of the account: import it first")
 	case errcode.OwnedLimitReached:
-		return invalidParameterError(opImport, "kind", "the account has reached its limit for this kind of item")
+		refusal, _ := errors.AsType[*storage.Error](err)
+		return invalidParameterError(opImport, "kind", explain.Limit(refusal))
 	}
 	return content.ExplainQuotaError(err)
 }

@@ -12,6 +12,7 @@ import (
 	"ringbin/node/internal/ids"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
+	"ringbin/node/service/explain"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
@@ -198,7 +199,7 @@ func classify(err error) (outcome, error) {
 
 	var text string
 	if e, ok := errors.AsType[*storage.Error](content.ExplainQuotaError(err)); ok {
-		text = e.Text
+		text = cmp.Or(e.Text, explain.Limit(e))
 	}
 	return outcome{code, cmp.Or(refusalTexts[code], text, strings.ReplaceAll(code, "_", " "))}, nil
 }

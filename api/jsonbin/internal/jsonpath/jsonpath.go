@@ -86,7 +86,7 @@ type walk struct {
 // intervals. It reports whether the evaluation may continue.
 func (w *walk) chargeBytes(bytes int) bool {
 	if !w.meter.ChargeBytes(bytes) {
-		w.fail("the query takes too long")
+		w.fail("the query takes too long: the limit is one second. Select less")
 	}
 	return w.err == nil
 }
@@ -140,7 +140,7 @@ func (w *walk) orderedChildren(n *node) []child {
 	for c := range w.scanChildren(n.text) {
 		w.nodes++
 		if w.nodes > nodesMax {
-			w.fail("the query visits too many values")
+			w.fail("the query visits too many values: the limit is a million. Select less")
 		}
 		w.reserveValue()
 
@@ -182,7 +182,7 @@ func (w *walk) applySteps(value []byte, steps []step) {
 		w.found = appendDoubling(w.found, value)
 		w.left -= len(value) + 1
 		if w.left < 0 {
-			w.fail("the result is too large")
+			w.fail("the result is too large: the limit is eight times the record's size, or 64 KiB. Select less")
 		}
 		return
 	}

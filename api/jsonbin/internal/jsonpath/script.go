@@ -1,6 +1,7 @@
 package jsonpath
 
 import (
+	"fmt"
 	"strings"
 	"sync"
 
@@ -23,7 +24,7 @@ type regexpCost struct{ parsing, size int }
 const (
 	errNoExpression pathError = "the filter is not a JavaScript expression"
 	errScript       pathError = "a filter can only use @, $, fields, literals and operators"
-	errLongText     pathError = "a filter builds a text that is too long"
+	errLongText     pathError = "a filter builds a text that is too long: the limit is 1 MiB"
 	errCall         pathError = "the only call that a filter can make is /pattern/.test(value)"
 )
 
@@ -281,12 +282,12 @@ func (c compiler) compileRegexp(literal string) (func() (*pattern.Pattern, error
 	source := pattern.Translate(literal[1:end], flags)
 	c.cost.parsing += source.ParseCost()
 	if c.cost.parsing > parseCostMax {
-		return nil, pathError("the regular expressions are too costly")
+		return nil, pathError("the regular expressions are too costly: use fewer Unicode classes")
 	}
 
 	size, err := source.EstimateSize(patternMax)
 	if size > patternMax {
-		err = pattern.ErrTooLarge
+		err = fmt.Errorf("%w: the limit is %d compiled instructions", pattern.ErrTooLarge, patternMax)
 	}
 	if err != nil {
 		return nil, pathError(err.Error())
