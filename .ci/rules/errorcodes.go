@@ -28,31 +28,15 @@ type codeSpellings map[string]map[string]token.Pos
 // checkErrorCodes finds each error code that several packages spell, or take from a package other than errcode.
 // Tests may spell any code, because they check the texts that clients get.
 func checkErrorCodes(root string) ([]string, error) {
-	listed, err := listPackages(root, false)
+	l := newLoader()
+	packages, err := l.loadProduct(root)
 	if err != nil {
 		return nil, err
 	}
 
-	l := newLoader()
 	spellings := codeSpellings{}
-	for _, p := range listed {
-		if p.DepOnly || strings.Contains(p.ImportPath, "/testcluster") {
-			if _, err := l.load(p, nil); err != nil {
-				return nil, err
-			}
-			continue
-		}
-
-		info := &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Uses: map[*ast.Ident]types.Object{}}
-		pkg, err := l.load(p, info)
-		if err != nil {
-			return nil, err
-		}
-		files, err := l.parse(p)
-		if err != nil {
-			return nil, err
-		}
-		spellings.addPackage(pkg, files, info)
+	for _, p := range packages {
+		spellings.addPackage(p.Package, p.files, p.info)
 	}
 
 	var violations []string

@@ -123,6 +123,48 @@ func (l *loader) load(p listedPackage, info *types.Info) (*types.Package, error)
 	return pkg, nil
 }
 
+// sourcePackage is a type-checked package of the product.
+type sourcePackage struct {
+	*types.Package
+
+	files []*ast.File
+	info  *types.Info
+}
+
+// loadProduct type-checks the module at root, and returns its packages without tests and their helpers.
+func (l *loader) loadProduct(root string) ([]sourcePackage, error) {
+	listed, err := listPackages(root, false)
+	if err != nil {
+		return nil, err
+	}
+
+	var product []sourcePackage
+	for _, p := range listed {
+		if p.DepOnly || strings.Contains(p.ImportPath, "/testcluster") {
+			if _, err := l.load(p, nil); err != nil {
+				return nil, err
+			}
+			continue
+		}
+
+		info := &types.Info{
+			Types: map[ast.Expr]types.TypeAndValue{},
+			Defs:  map[*ast.Ident]types.Object{},
+			Uses:  map[*ast.Ident]types.Object{},
+		}
+		pkg, err := l.load(p, info)
+		if err != nil {
+			return nil, err
+		}
+		files, err := l.parse(p)
+		if err != nil {
+			return nil, err
+		}
+		product = append(product, sourcePackage{pkg, files, info})
+	}
+	return product, nil
+}
+
 // importer resolves the imports of one package.
 type importer struct {
 	loaded  map[string]*types.Package
