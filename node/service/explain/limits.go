@@ -28,7 +28,7 @@ var limits = map[string]func(*storage.Error) string{
 	errcode.KeyLimitReached:   withDetail("limit", "The account has reached its limit of %v active keys for this API. Revoke one first"),
 	errcode.OwnedLimitReached: ownedLimit,
 	errcode.PasswordAttempts:  withDetail("attempts", "Too many wrong passwords: the limit is %v per minute. Wait a minute"),
-	errcode.PayloadTooLarge:   withDetail("max_bytes", "The content is too large: the limit is %v bytes. Send less"),
+	errcode.PayloadTooLarge:   withDetail("max_bytes", "Content is too large: the limit is %v bytes. Send less"),
 	errcode.QuotaExhausted:    withDetail("quota", "The account has used its %v requests of this month. Wait for the next month, or ask the operator for more"),
 	errcode.RateLimited:       rateLimit,
 	errcode.ReportsFull:       withValue(meta.ReportedMax, "The server has reached its limit of %d reported items. Contact the operator"),
