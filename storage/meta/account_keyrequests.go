@@ -2,6 +2,7 @@ package meta
 
 import (
 	"cmp"
+	"math"
 	"strings"
 
 	"ringbin/storage"
@@ -26,6 +27,10 @@ type KeyRequest struct {
 
 	// Bound means that Account and Epoch apply to a key link as to a login link. It is set from Level8 on.
 	Bound bool `cbor:"10,keyasint,omitempty"`
+
+	// Place is not 0 while the link waits for [SettleLink], and is then greater than that of the earlier links in
+	// its slot. It is set from Level8 on.
+	Place uint64 `cbor:"11,keyasint,omitempty"`
 }
 
 // linkPurpose says what a [KeyRequest] gives. A request replaces only one with the same purpose.
@@ -46,13 +51,26 @@ type RequestKey struct {
 	Expires int64    `cbor:"4,keyasint"`
 	// Unmailed is set if the link goes to the node's log, so that redeeming it does not verify the address.
 	Unmailed bool `cbor:"5,keyasint,omitempty"`
+	// Tentative keeps the earlier requests until [SettleLink].
+	Tentative bool `cbor:"6,keyasint,omitempty"`
 }
 
 func (c RequestKey) requiredLevel() Level {
+	if c.Tentative {
+		return Level8
+	}
 	if c.Unmailed {
 		return Level7
 	}
 	return LevelReleased
+}
+
+// SettleLink records whether the mail with a tentative link was sent. If so, the link replaces its predecessors, and
+// otherwise it is removed. A link that is never settled works beside them, because its mail may have been sent.
+// Applying it returns nothing.
+type SettleLink struct {
+	Token [32]byte `cbor:"1,keyasint"` // SHA-256
+	Sent  bool     `cbor:"2,keyasint"`
 }
 
 // RedeemToken consumes the e-mailed confirmation token of a [KeyRequest], and creates the requested
@@ -106,12 +124,20 @@ func (r KeyRequest) slot() []byte {
 	return prefix.str(lowerASCII(r.Email))
 }
 
+// indexRow returns the request's slot, or for a tentative one a row below it. So the rows of a slot sort by age.
+func (r KeyRequest) indexRow() []byte {
+	if r.Place == 0 {
+		return r.slot()
+	}
+	return keyBuilder(r.slot()).u64(r.Place)
+}
+
 var keyRequests = declareTable(records[KeyRequest]{
 	Table: table.Table[KeyRequest]{
 		Name: "key request", Letter: tablePending, Key: func(token string) []byte { return key(tablePending).raw([]byte(token)) },
 		ID: func(r KeyRequest) string { return string(r.Token[:]) },
 		Rows: func(r KeyRequest) []table.Row {
-			return []table.Row{{Key: r.slot(), Value: r.Token[:]}}
+			return []table.Row{{Key: r.indexRow(), Value: r.Token[:]}}
 		},
 		Indexes: map[byte]string{tablePendingOf: "key requests by address"},
 	},
@@ -125,26 +151,78 @@ func (t *tx) requestKey(_ Header, c RequestKey) none {
 		r.Bound, r.Epoch = true, t.cache.epoch.Number
 		r.Account, _ = readString(t, emailKey(c.Email))
 	}
-	t.storeKeyRequest(r)
+	t.storeKeyRequest(r, c.Tentative)
 	return none{}
 }
 
-// storeKeyRequest stores a request in place of its predecessor. Invitations are limited by the number of accounts
-// instead of pendingMax, so that strangers cannot block them.
-func (t *tx) storeKeyRequest(r KeyRequest) {
+// storeKeyRequest stores a request in place of its predecessors, or a tentative one after them. Invitations are
+// limited by the number of accounts instead of pendingMax, so that strangers cannot block them.
+func (t *tx) storeKeyRequest(r KeyRequest, tentative bool) {
 	byVisitor := r.Purpose != forInvitation
 	refuseInvalidIf(r.Expires <= t.now.Date || r.Expires > t.now.Date+pendingAheadMax, "expires", "within 7 days")
 	refuseInvalidIf(byVisitor && r.Email == "" || strings.ContainsRune(r.Email, 0), "email", "an address")
 
-	if old, waits := table.Value(t, r.slot()); waits {
-		keyRequests.remove(t, string(old))
+	if tentative {
+		r.Place = t.lastPlaceInSlot(r) + 1
+	} else {
+		t.removeLinksUpTo(r, math.MaxUint64)
 	}
+
 	_, taken := keyRequests.Get(t, string(r.Token[:]))
 	refuseIf(taken, storage.KindConflict, errcode.IDTaken)
 	refuseIf(byVisitor && t.counts.KeyRequests >= pendingMax, storage.KindRateLimited, errcode.RateLimited)
 
 	r.Created = t.nowInWholeSeconds()
 	keyRequests.put(t, r)
+}
+
+// linksInSlot returns the stored links with the address and purpose of r, the oldest first.
+func (t *tx) linksInSlot(r KeyRequest) []KeyRequest {
+	var links []KeyRequest
+	for _, row := range table.Keys(t, r.slot(), table.PrefixEnd(r.slot()), pendingMax) {
+		token, _ := table.Value(t, row)
+		links = append(links, keyRequests.MustGet(t, string(token)))
+	}
+	return links
+}
+
+func (t *tx) lastPlaceInSlot(r KeyRequest) uint64 {
+	links := t.linksInSlot(r)
+	if len(links) == 0 {
+		return 0
+	}
+	return links[len(links)-1].Place
+}
+
+// removeLinksUpTo removes the links in the slot of r whose Place is at most `place`.
+func (t *tx) removeLinksUpTo(r KeyRequest, place uint64) {
+	for _, link := range t.linksInSlot(r) {
+		if link.Place <= place {
+			keyRequests.remove(t, string(link.Token[:]))
+		}
+	}
+}
+
+// removeLinkAndPredecessors removes a stored link whose mail was sent, and the earlier links that it replaces.
+func (t *tx) removeLinkAndPredecessors(token [32]byte) {
+	link := keyRequests.MustGet(t, string(token[:]))
+	t.removeLinksUpTo(link, link.Place)
+}
+
+func (t *tx) settleLink(_ Header, c SettleLink) none {
+	link, found := keyRequests.Get(t, string(c.Token[:]))
+	if !found || link.Place == 0 { // used, replaced or settled
+		return none{}
+	}
+	if !c.Sent {
+		keyRequests.remove(t, string(c.Token[:]))
+		return none{}
+	}
+
+	t.removeLinkAndPredecessors(c.Token)
+	link.Place = 0
+	keyRequests.put(t, link)
+	return none{}
 }
 
 func (t *tx) redeemToken(_ Header, c RedeemToken) Redeemed {
@@ -173,7 +251,7 @@ func (t *tx) redeemToken(_ Header, c RedeemToken) Redeemed {
 	if !joins {
 		t.addAccount(a)
 	}
-	keyRequests.remove(t, string(c.Token[:]))
+	t.removeLinkAndPredecessors(c.Token)
 	t.addKey(k)
 	return Redeemed{Key: k, Account: a}
 }

@@ -23,6 +23,16 @@ type RequestLogin struct {
 	Account string   `cbor:"2,keyasint,omitempty"`
 	Token   [32]byte `cbor:"3,keyasint"` // SHA-256
 	Expires int64    `cbor:"4,keyasint"`
+
+	// Tentative keeps the earlier links until [SettleLink].
+	Tentative bool `cbor:"5,keyasint,omitempty"`
+}
+
+func (c RequestLogin) requiredLevel() Level {
+	if c.Tentative {
+		return Level8
+	}
+	return Level7
 }
 
 // RedeemLogin consumes the token of a [RequestLogin], and opens a session with full access. For a sign-up, it also
@@ -48,7 +58,7 @@ func (t *tx) requestLogin(_ Header, c RequestLogin) none {
 		r.Purpose = forLogin
 		r.Account, _ = readString(t, emailKey(c.Email))
 	}
-	t.storeKeyRequest(r)
+	t.storeKeyRequest(r, c.Tentative)
 	return none{}
 }
 
@@ -60,7 +70,7 @@ func (t *tx) redeemLogin(_ Header, c RedeemLogin) Session {
 		t.assignAccountNumber(&a)
 		t.addAccount(a)
 	}
-	keyRequests.remove(t, string(c.Token[:]))
+	t.removeLinkAndPredecessors(c.Token)
 
 	k := t.ensureLoginLinkKey(a.ID, c)
 	t.makeRoomForSession(k.ID)

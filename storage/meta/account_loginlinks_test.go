@@ -288,3 +288,55 @@ func TestGoldenNoKeyLinks(t *testing.T) {
 	}
 	golden(t, "value-Account.NoKeyLinks", b)
 }
+
+func TestGoldenTentativeLink(t *testing.T) {
+	t.Parallel()
+	r := KeyRequest{Email: katesAddress, Place: 2}
+	goldenRecord(t, "tentative-link", r)
+	golden(t, "row-tentative-link", r.indexRow())
+}
+
+// TestTentativeLinks starts with link 1, which was sent, and the tentative links 2 and 3. The state passes through a
+// snapshot before the steps, as if the sending node had crashed.
+func TestTentativeLinks(t *testing.T) {
+	t.Parallel()
+	settle := func(token byte, sent bool) Command { return SettleLink{Token: [32]byte{token}, Sent: sent} }
+	w := newClusterWithSignUp(t)
+	w.must(w.raise(Level8))
+	for token := range byte(3) {
+		request := w.requestLogin("ann", "ann@example.org", token+1)
+		request.Tentative = token > 0
+		w.must(request)
+	}
+
+	for name, c := range map[string]struct {
+		steps []Command
+		valid []byte
+	}{
+		"never settled":          {nil, []byte{1, 2, 3}},
+		"not sent":               {[]Command{settle(2, false), settle(3, false)}, []byte{1}},
+		"the first is sent":      {[]Command{settle(2, true)}, []byte{2, 3}},
+		"only the first is sent": {[]Command{settle(2, true), settle(3, false)}, []byte{2}},
+		"sent in order":          {[]Command{settle(2, true), settle(3, true)}, []byte{3}},
+		"sent out of order":      {[]Command{settle(3, true), settle(2, true)}, []byte{3}},
+		"settled twice":          {[]Command{settle(3, true), settle(3, false)}, []byte{3}},
+		"used before it settles": {[]Command{w.redeemLogin(2), settle(2, true)}, []byte{3}},
+		"replaced meanwhile":     {[]Command{w.requestLogin("ann", "ann@example.org", 4), settle(3, true)}, []byte{4}},
+		"another kind of link":   {[]Command{w.requestLogin("", "ann@example.org", 4)}, []byte{1, 2, 3, 4}},
+	} {
+		restarted := w.copyOfNow(t)
+		restarted.skipAppliedEntries()
+		for _, step := range c.steps {
+			restarted.must(step)
+		}
+		restarted.sound(t)
+
+		var valid []byte
+		for token := range byte(5) {
+			if _, err := restarted.f.PendingLogin([32]byte{token}, w.now); err == nil {
+				valid = append(valid, token)
+			}
+		}
+		equal(t, name, valid, c.valid)
+	}
+}

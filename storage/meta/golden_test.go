@@ -183,6 +183,7 @@ func goldenCommands() []Command {
 		OpenKey{Account: "acc_2", KeyID: "key_2", KeyHash: hash, API: "paste69", Email: "ann@example.org", Name: "Änn"},
 		RequestLogin{Email: "ann@example.org", Account: "acc_1", Token: hash, Expires: testStart + minute},
 		RedeemLogin{Token: hash, Session: hash, Expires: testStart + minute, NewAccount: "acc_2", Name: "Änn", KeyID: "key_2", KeyHash: hash},
+		SettleLink{Token: hash, Sent: true},
 	}
 }
 
@@ -401,6 +402,8 @@ var laterFields = map[string]Command{
 
 	"SetSettings.Patch.EmailLogin": SetSettings{Patch: SettingsPatch{EmailLogin: new(EmailLoginSignUp)}},
 	"RequestKey.Unmailed":          RequestKey{Email: "ann@example.org", Unmailed: true},
+	"RequestKey.Tentative":         RequestKey{Email: "ann@example.org", Tentative: true},
+	"RequestLogin.Tentative":       RequestLogin{Email: "ann@example.org", Tentative: true},
 
 	"SetSettings.Patch.ErasureCoding":           SetSettings{Patch: SettingsPatch{ErasureCoding: new(CodingSetting("4+2"))}},
 	"SetRing.Ring.Shards":                       SetRing{Ring: withShards(testRing(1, 1, "n1"), 0, 0, 0, 0, 0, 0)},
@@ -425,6 +428,7 @@ var laterFields = map[string]Command{
 // another value.
 var laterInValues = map[string]bool{
 	"RaiseLevel.VolumeBytes": true, "KeyRequest.Bound": true, // in TestGoldenRaiseLevelWithVolume and TestGoldenBoundKeyRequest
+	"KeyRequest.Place": true, // in TestGoldenTentativeLink
 
 	"Key.Imported": true, "Redeemed.Key.Imported": true, "Bucket.GuestsIndexed": true, "Bucket.Members": true, "Bucket.Transfer": true, // in TestGoldenTeams
 	"Key.Collection": true, "Redeemed.Key.Collection": true, // in TestGoldenKeyCollection

@@ -163,6 +163,9 @@ var specs = indexSpecsByType(
 	defineCommand(52, "RedeemLogin", (*tx).redeemLogin, Level7,
 		rules{withdraws: no, duringHandover: no, anonymous: yes},
 		func(_ RedeemLogin, r Result) targets { return openedLoginTarget(r) }),
+	defineCommand(53, "SettleLink", (*tx).settleLink, Level8,
+		rules{withdraws: no, duringHandover: no, anonymous: no},
+		notAudited),
 
 	defineCommand(60, "SetMasterKey", (*tx).setMasterKey, LevelReleased,
 		rules{withdraws: no, duringHandover: no, anonymous: no},
