@@ -5,10 +5,11 @@ import (
 	"errors"
 	"mime"
 	"net/mail"
-	"net/url"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
+	"unicode/utf8"
 
 	"golang.org/x/net/html/charset"
 )
@@ -25,9 +26,17 @@ var addressLike = regexp.MustCompile(`[^\s<>()"]+@[^\s<>()"]+`)
 // parser reads display names in all charsets that browsers know.
 var parser = mail.AddressParser{WordDecoder: &mime.WordDecoder{CharsetReader: charset.NewReaderLabel}}
 
-// Parse returns the bare address in a text such as "Ann <ann@example.org>" or "mailto:ann@example.org".
+// textMax limits a text with an address, in bytes, because undecorating it takes quadratic time.
+const textMax = 1024
+
+// Parse returns the one form of the address in a text such as "Ann <ann@example.org>" or "mailto:ann@example.org". That
+// form has nothing that copying adds, and its letters are composed. An international domain is in lower-case Unicode.
 func Parse(text string) (string, error) {
-	text = cutMailto(trim(text))
+	if len(text) > textMax || !utf8.ValidString(text) {
+		return "", errMalformed
+	}
+
+	text = undecorate(text)
 	parsed, err := parser.Parse(text)
 	if err != nil {
 		return "", errMalformed
@@ -44,7 +53,14 @@ func Parse(text string) (string, error) {
 			return "", errMisleads
 		}
 	}
-	return parsed.Address, nil
+
+	local, domain, _ := strings.Cut(parsed.Address, "@")
+	domain, ok := normalizeDomain(domain)
+	address := composeLetters(local) + "@" + domain
+	if !ok || undecorate(address) != address {
+		return "", errMalformed
+	}
+	return address, nil
 }
 
 // Address is like [Parse], but returns a text that it cannot read without its surrounding space.
@@ -59,20 +75,6 @@ func Address(text string) string {
 // trim also removes the invisible direction marks with which address books surround what is copied from them.
 func trim(text string) string {
 	return strings.TrimFunc(text, func(r rune) bool { return unicode.IsSpace(r) || unicode.Is(unicode.Bidi_Control, r) })
-}
-
-// cutMailto returns the recipient of a mailto link, and any other text unchanged.
-func cutMailto(text string) string {
-	link, err := url.Parse(text)
-	if err != nil || link.Scheme != "mailto" {
-		return text
-	}
-
-	recipient, err := url.PathUnescape(link.Opaque)
-	if err != nil {
-		return text
-	}
-	return trim(recipient)
 }
 
 // listEntry matches an account's ID, an address with its display name, or a word with its comment. net/mail cannot
@@ -91,13 +93,33 @@ func Split(list string) []string {
 	return entries
 }
 
-// Find calls lookUp with the text as it is, and then with its [Address]. The literal text comes first, because an account
-// may have been created under one such as "<ann@example.org>".
-func Find[T any](text string, lookUp func(address string) (T, bool, error)) (T, bool, error) {
-	for _, literal := range []string{text, trim(text)} {
-		if value, found, err := lookUp(literal); found || err != nil {
-			return value, found, err
+// Same reports whether two texts have the same [Address], apart from the case of A to Z.
+func Same(a, b string) bool { return lowerASCII(Address(a)) == lowerASCII(Address(b)) }
+
+func lowerASCII(text string) string {
+	return strings.Map(func(r rune) rune {
+		if r > unicode.MaxASCII {
+			return r
+		}
+		return unicode.ToLower(r)
+	}, text)
+}
+
+// KeepsLocalPart reports whether the [Address] of a text has the same letters before the @ as the text.
+func KeepsLocalPart(text string) bool {
+	before, _, _ := strings.Cut(trim(text), "@")
+	after, _, _ := strings.Cut(Address(text), "@")
+	return composeLetters(before) == composeLetters(after)
+}
+
+// Find calls lookUp with the text as it is, and then with each spelling of its [Address]. The literal text comes first,
+// because an account may have been created under one such as "<ann@example.org>".
+func Find[T any](text string, lookUp func(address string) (T, bool, error)) (value T, found bool, err error) {
+	candidates := append([]string{text, strings.TrimSpace(text), trim(text)}, spellings(Address(text))...)
+	for _, candidate := range slices.Compact(candidates) {
+		if value, found, err = lookUp(candidate); found || err != nil {
+			break
 		}
 	}
-	return lookUp(Address(text))
+	return value, found, err
 }

@@ -16,13 +16,18 @@ func TestParse(t *testing.T) {
 		"=?utf-8?q?=C3=84nne?= <ann@example.org>", `"'Ann@example.org'" <ann@example.org>`,
 		"=?windows-1252?Q?J=FCrgen?= <ann@example.org>",
 		"mailto:ann@example.org", "MAILTO:ann%40example.org?subject=Hi&cc=bob@example.org", "mailto: ann@example.org",
+		"ann@example.org\u200b", "\ufeffann@example.org", "a\u00adnn@exam\u200dple\u2060.org", "ann\u200e@example.org\ufe0f", "mailto:ann@example.org%E2%80%8B",
+		`"ann@example.org"`, "'ann@example.org'", "`ann@example.org`", "“ann@example.org”", "„ann@example.org“", "« ann@example.org »", "‘ann@example.org",
+		"ann@example.org.", "ann@example.org,", "ann@example.org ;", "ann@example.org:", "ann@example.org。", ", ann@example.org", "ann@example.org'",
+		"<ann@example.org>;", "Ann <ann@example.org>;", `'"Lee, Ann" <ann@example.org>',`, "(ann@example.org).", "[mailto:ann@example.org]",
+		`"<mailto:ann@example.org>",`, "ann@ｅｘａｍｐｌｅ．ｏｒｇ",
 	} {
 		if got, err := Parse(text); got != ann {
 			t.Errorf("%q gives %q, %v", text, got, err)
 		}
 	}
 
-	for _, bare := range []string{"admin@localhost", "ann@[192.0.2.1]", "o'neil+a%41@example.org", "\u212aate@example.org", "jörg@bücher.example"} {
+	for _, bare := range []string{"admin@localhost", "ann@[192.0.2.1]", "o'neil+a%41@example.org", "\u212aate@example.org", "jörg@bücher.example", "'t@example.org", "Ann@Example.ORG", "ann@straße.example"} {
 		if got, err := Parse(bare); got != bare {
 			t.Errorf("%q gives %q, %v", bare, got, err)
 		}
@@ -30,17 +35,59 @@ func TestParse(t *testing.T) {
 
 	for _, refused := range []string{
 		"", "Ann", "Ann <>", "Ann <ann>", "Ann <ann@example.org", "Ann ann@example.org", "a..b@example.org", `"a,b"@example.org`,
-		`"ann@example.org"`, "<ann@example.org>;", "Lee, Ann <ann@example.org>", "Ann [mailto:ann@example.org]", "Ann (ann@example.org)",
+		"ann@example,org", "ann@exa'mple.org", "ann@xn--a.org", "\xff@example.org", "Ann <“ann@example.org>", "Lee, Ann <ann@example.org>", "Ann [mailto:ann@example.org]", "Ann (ann@example.org)",
 		"boss@example.org <ann@example.org>", `"boss@example.org" <ann@example.org>`, "boss@example.org (ann@example.org)",
 		"Ann <ann@example.org> (boss@example.org)", "=?utf-8?q?boss=40example.org?= <ann@example.org>",
 		"Ann <ann@example.org>, Bob <bob@example.org>", "bob@example.org, Ann <ann@example.org>", "<ann@example.org> bob@example.org",
-		"Ann <ann@example.org>;", "ann@example.org <ann@example.org>", "=?windows-1252?q?boss=40example.org?= <ann@example.org>",
+		"ann@example.org <ann@example.org>", "=?windows-1252?q?boss=40example.org?= <ann@example.org>",
 		"mailto:ann@example.org,bob@example.org", "Ann\r\nBcc: x <ann@example.org>", "mailto:ann@example.org%0D%0ABcc",
 	} {
 		if got, err := Parse(refused); err == nil || !strings.Contains(err.Error(), "a bare address") || Address(refused) != refused {
 			t.Errorf("%q gives %q", refused, got)
 		}
 	}
+}
+
+func TestSpellingsOfADomain(t *testing.T) {
+	t.Parallel()
+	const one = "jörg@bücher.example"
+	forms := []string{one, "jo\u0308rg@bu\u0308cher.example", "jörg@xn--bcher-kva.example", "jörg@XN--BCHER-KVA.example", "jörg@BÜCHER.example"}
+	for _, typed := range forms {
+		if got, err := Parse(typed); got != one {
+			t.Errorf("%+q gives %+q, %v", typed, got, err)
+		}
+		for _, stored := range forms {
+			lookUp := func(address string) (string, bool, error) { return stored, strings.EqualFold(address, stored), nil }
+			if _, found, _ := Find(typed, lookUp); !found || !Same(typed, stored) {
+				t.Errorf("%+q does not find %+q", typed, stored)
+			}
+		}
+	}
+
+	if got := WithASCIIDomain(one); got != "jörg@xn--bcher-kva.example" {
+		t.Errorf("in ASCII: %q", got)
+	}
+	if Same("\u212aate@example.org", "kate@example.org") || Same("ann@straße.example", "ann@strasse.example") {
+		t.Error("two mailboxes count as one")
+	}
+}
+
+// FuzzParse checks that the one form is read as itself. Otherwise an account's link could go to another mailbox.
+func FuzzParse(f *testing.F) {
+	for _, seed := range []string{"'Ann <a@b.c>';", "mailto:a%40b\u200b", "a@\u0646\u0627\u0645\u0647\u200c\u0627\u06cc.example", "e\u200b\u0301@xn--bcher-kva"} {
+		f.Add(seed)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		address, err := Parse(text)
+		if err != nil {
+			return
+		}
+		for _, form := range []string{address, WithASCIIDomain(address)} {
+			if again := Address(form); again != address {
+				t.Errorf("%+q gives %+q, but %+q gives %+q", text, address, form, again)
+			}
+		}
+	})
 }
 
 func TestSplit(t *testing.T) {
