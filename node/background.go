@@ -92,6 +92,7 @@ func (n *Node) startWorkLoops(raft *cluster.Raft) {
 	})
 	n.wg.Go(func() { n.runAudits(n.ctx, raft) })
 	n.wg.Go(func() { n.digest.Run(n.ctx) })
+	n.wg.Go(func() { n.service.Accounts.WatchMailServer(n.ctx) })
 	n.wg.Go(func() { n.backups.Run(n.ctx, raft) })
 }
 

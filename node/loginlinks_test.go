@@ -11,12 +11,14 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"ringbin/api"
 	"ringbin/cluster"
 	"ringbin/node"
+	"ringbin/node/health"
 	"ringbin/node/internal/smtptest"
 	"ringbin/node/openid"
 	"ringbin/node/service/accounts"
@@ -177,13 +179,16 @@ func TestLoginLinkLeadsToTheRequestedPage(t *testing.T) {
 
 func TestLoginLinkRequestsRevealNoAccount(t *testing.T) {
 	t.Parallel()
-	for mode, first := range map[smtptest.Mode]int{{}: http.StatusOK, {Refuse: true}: http.StatusServiceUnavailable} {
+	for mode, statuses := range map[smtptest.Mode][]int{
+		{}:             {http.StatusOK, http.StatusTooManyRequests},
+		{Refuse: true}: {http.StatusServiceUnavailable, http.StatusServiceUnavailable},
+	} {
 		s := openLinkSite(t, mode)
 		s.operate("POST /api/admin/accounts", `{"email":"known@example.org","name":"Kate"}`, http.StatusCreated)
 		s.operate("PATCH /api/admin/settings", `{"email_login":"login","paste69":{"rates":{"key_requests_per_day_email":1,"key_requests_per_hour":4}}}`, http.StatusOK)
 		s.expect("GET /login/signup", "", http.StatusForbidden, "Sign-up is off")
 
-		for _, status := range []int{first, http.StatusTooManyRequests} {
+		for _, status := range statuses {
 			known := s.expect("POST /login/email", "email=known@example.org", status, "")
 			other := s.expect("POST /login/email", "email=other@example.org", status, "")
 			if known != strings.ReplaceAll(other, "other@", "known@") {
@@ -297,11 +302,37 @@ func TestMailServerOpensNoKeyRequests(t *testing.T) {
 func TestInvitationChecksANewAddress(t *testing.T) {
 	t.Parallel()
 	s := openLinkSite(t, smtptest.Mode{})
-	for _, bad := range []string{"ann@example.com.", "ann@example.com;", "bob@example.com <ann@example.com>", "ann@example,com"} {
+	for _, bad := range []string{"bob@example.com <ann@example.com>", "ann@example,com"} {
 		s.operate("POST /api/admin/accounts/"+url.PathEscape(bad)+"/invitations", `{}`, http.StatusBadRequest)
 	}
 	s.operate("POST /api/admin/accounts/%20Ann@Example.COM%20/invitations", `{}`, http.StatusCreated)
 	s.operate("GET /api/admin/accounts/ann@example.com", "", http.StatusOK)
 	s.operate("POST /api/admin/accounts/"+url.PathEscape("Bob <bob@example.com>")+"/invitations", `{}`, http.StatusCreated)
 	s.operate("GET /api/admin/accounts/bob@example.com", "", http.StatusOK)
+}
+
+func TestMailOutageUsesNoAllowance(t *testing.T) {
+	t.Parallel()
+	s := openLinkSite(t, smtptest.Mode{})
+	s.operate("PATCH /api/admin/settings", `{"email_login":"signup","paste69":{"keys_mode":"mail","rates":{"key_requests_per_day_email":1,"key_requests_per_hour":2}}}`, http.StatusOK)
+	paths := []string{"POST /login/signup", "POST /keys/request"}
+	isReported := func() bool {
+		return slices.ContainsFunc(s.n.Service().Health().Reasons, func(r health.Reason) bool { return r.Code == health.CodeMailFailed })
+	}
+
+	s.smtp.Refuse("RCPT", "554 5.7.1 Relay access denied")
+	for _, path := range slices.Repeat(paths, 3) {
+		s.expect(path, "email=kate@example.org", http.StatusServiceUnavailable, "")
+	}
+	waitUntil(t, "the health reason", isReported)
+
+	s.smtp.Refuse("", "")
+	for _, path := range paths {
+		s.expect(path, "email="+url.QueryEscape("'kate@bücher.example',"), http.StatusOK, "")
+		if mail := <-s.smtp.Mails; !strings.Contains(mail, "RCPT TO:<kate@xn--bcher-kva.example>") {
+			t.Errorf("%s: %s", path, mail)
+		}
+	}
+	s.expect("POST /login/signup", "email=other@example.org", http.StatusTooManyRequests, "")
+	waitUntil(t, "the end of the health reason", func() bool { return !isReported() })
 }

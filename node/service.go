@@ -64,7 +64,7 @@ func newService(n *Node, geoIP *counters.Countries, bodies *spool.Spool) *Servic
 	st := n.state
 	s := &Service{n: n, state: st, logger: n.logger, Limits: limits.New(st, n.view.SelfID, n.peers), Counts: counters.New(st, geoIP, n.logger)}
 	s.Accounts = accounts.New(accounts.Options{
-		State: st, Counts: s.Counts, Trust: n.trust, Sealers: n.keys.Sealer, AdmitEmail: s.Limits.AdmitEmail,
+		State: st, Counts: s.Counts, Trust: n.trust, Sealers: n.keys.Sealer, Allowances: s.Limits,
 		SMTP: n.cfg.SMTP, Dial: n.cfg.Network.DialContext, MaxStale: n.cfg.MaxStale, PasteBaseURL: cmp.Or(n.cfg.PasteBaseURL, n.addresses.OwnURL()), Logger: n.logger,
 		Provider: openid.New(n.cfg.OIDC, n.cfg.Network.DialContext, n.cfg.Clock), SiteURL: s.linkSiteURL, PlainHTTP: n.cfg.PlainHTTP,
 		MinIORoot: n.cfg.Init.minioRoot(),

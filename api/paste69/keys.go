@@ -5,6 +5,7 @@ import (
 
 	"ringbin/api/paste69/pages"
 	"ringbin/api/web"
+	"ringbin/node/mailbox"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 )
@@ -23,8 +24,11 @@ func (c *call) requestKey() error {
 	}
 	made, err := c.service().Accounts.RequestKey(c.r.Context(), name, email)
 	if err != nil {
+		c.service().Limits.ReturnUnsentRequest(web.ClientAddr(c.r, c.service().Config().TrustedProxies), err)
 		return err
 	}
+
+	email = mailbox.Address(email)
 	if isBrowser(c.r) && isFormPost(c.r) {
 		if made.Secret != "" {
 			return c.d.pages.Show(c.w, c.r, pages.Key{Site: c.siteData(), Key: made.Secret, Name: name, Email: email})

@@ -120,7 +120,7 @@ func readExpiry(r *http.Request, now time.Time) (pastes.Expiry, error) {
 // personMax is the maximum length in bytes of the name of a person who requests an API key.
 const personMax = 100
 
-// readKeyRequest reads the name and e-mail address of a key request.
+// readKeyRequest reads the name and e-mail address of a key request. The address stays as it was typed.
 func readKeyRequest(r *http.Request) (name, email string, err error) {
 	w, err := readSmallBody(r, keyFields)
 	if err != nil {
@@ -132,11 +132,11 @@ func readKeyRequest(r *http.Request) (name, email string, err error) {
 	if name, err = w.text("name"); err != nil {
 		return "", "", err
 	}
-	email = mailbox.Address(email)
-	if email == "" {
+	bare := mailbox.Address(email)
+	if bare == "" {
 		return "", "", badRequestError("email_missing", textNoEmail, nil)
 	}
-	if !isPlainEmailAddress(email) {
+	if !isPlainEmailAddress(mailbox.WithASCIIDomain(bare)) {
 		return "", "", badRequestError("email_invalid", textEmail, nil)
 	}
 	if name = strings.TrimSpace(naming.CleanText(name)); len(name) > personMax {

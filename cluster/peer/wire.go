@@ -284,14 +284,14 @@ type Status struct {
 
 	Followers []FollowerReport `cbor:"140,keyasint,omitempty"`
 
-	Digest DigestStatus `cbor:"160,keyasint,omitzero"`
+	Mail MailStatus `cbor:"160,keyasint,omitzero"`
 
 	Stop StopPhase `cbor:"170,keyasint,omitempty"`
 	Host string    `cbor:"171,keyasint,omitempty"` // its machine's host name
 }
 
-// DigestStatus says whether a node can send expiry digests.
-type DigestStatus struct {
+// MailStatus says whether a node can send mail.
+type MailStatus struct {
 	CanSend bool `cbor:"1,keyasint,omitempty"` // it has a mail server
 	Failing bool `cbor:"2,keyasint,omitempty"` // that server does not accept mail
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/pem"
 	"net/http"
 	"net/netip"
+	"net/textproto"
 	"os"
 	"os/exec"
 	"strings"
@@ -23,7 +24,7 @@ import (
 var settingAdviceCases = []adviceCase{
 	refusedKeyAdviceCase(),
 	{
-		code: health.CodeDigestFailed, name: "no mail server", configure: withDeadMailServer,
+		code: health.CodeMailFailed, name: "no mail server", configure: withDeadMailServer,
 		provoke: func(o *operator) {
 			o.cli("settings", "set", "expiry_digest=true")
 			o.restartWith(0, func(c *node.Config) { c.SMTP = accounts.SMTPConfig{} })
@@ -34,13 +35,16 @@ var settingAdviceCases = []adviceCase{
 		},
 	},
 	{
-		code: health.CodeDigestFailed, name: "outage", configure: withDeadMailServer,
+		code: health.CodeMailFailed, name: "outage", configure: withDeadMailServer,
 		provoke: func(o *operator) {
-			account, _ := o.Account(0)
-			o.cli("key", "create", "--name=short", "--days=2", "--account="+account)
-			o.cli("settings", "set", "expiry_digest=true")
+			if out, err := o.try("account", "invite", "ann@example.org", "--mail"); err == nil {
+				o.t.Fatalf("the invitation was mailed: %s", out)
+			}
 		},
-		follow: func(o *operator) { o.run("settings set expiry_digest") },
+		follow: func(o *operator) {
+			o.told("Repair the mail server")
+			o.startMailServer()
+		},
 	},
 	{
 		code: health.CodeUnreadable,
@@ -286,4 +290,26 @@ func refusedKeyAdviceCase() adviceCase {
 func withDeadMailServer(_ *operator, _ int, c *node.Config) {
 	c.SMTP = accounts.SMTPConfig{Host: "127.0.0.1", Port: 2525, From: "bin@example.com", TLS: "none"}
 	c.PasteBaseURL = "https://bin.example"
+}
+
+// startMailServer answers at the address of withDeadMailServer, and agrees to every command.
+func (o *operator) startMailServer() {
+	ln, err := o.Node(0).Service().Config().Network.Listen(o.t.Context(), "tcp", "127.0.0.1:2525")
+	o.must(err)
+	o.t.Cleanup(func() { _ = ln.Close() })
+
+	go func() {
+		for {
+			conn, err := ln.Accept()
+			if err != nil {
+				return
+			}
+			text := textproto.NewConn(conn)
+			for reply := "220 ready"; err == nil; reply = "250 fine" {
+				_ = text.PrintfLine("%s", reply) // the read fails too
+				_, err = text.ReadLine()
+			}
+			_ = conn.Close()
+		}
+	}()
 }

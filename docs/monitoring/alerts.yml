@@ -189,11 +189,11 @@ groups:
         for: 1h
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.job }} was restored from a backup and delivers no S3 events or expiry digests."}
-      - alert: RingbinDigestFailed
-        expr: max by (job) (ringbin_health_reason{code="digest_failed"}) > 0
-        for: 1h
+      - alert: RingbinMailFailed
+        expr: max by (job) (ringbin_health_reason{code="mail_failed"}) > 0
+        for: 15m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.job }} cannot send its expiry digests."}
+        annotations: {summary: "{{ $labels.job }} cannot send email."}
       - alert: RingbinAuditLog
         expr: increase(ringbin_audit_log_write_errors_total[15m]) + increase(ringbin_audit_log_dropped_total[15m]) > 0
         labels: {severity: warning}

@@ -275,10 +275,10 @@ var clusterAdvice = []reasonInfo{
 		do:      "If this cluster replaces the original one, run \"ringbin s3 target resume\", which resumes both. If it is a copy, leave them paused, or remove the targets and turn the digest off.",
 	},
 	{
-		code: CodeDigestFailed, severity: SeverityWarning,
-		meaning: "Users may get no email before their uploads and keys expire.",
-		do: "Start at least one node with --smtp-host, --smtp-from and --paste-base-url. If a node is named, correct the mail server's error in its log; it retries automatically. " +
-			"To send no digests, run \"ringbin settings set expiry_digest=false\".",
+		code: CodeMailFailed, severity: SeverityWarning,
+		meaning: "Users may get no login links, invitations or key links, and no warning before their uploads and keys expire.",
+		do: "If a node is named, its log has the cause. Repair the mail server, or correct the node's smtp options and restart it. The node tests the server again automatically. " +
+			"If no member has a mail server, start one with --smtp-host, --smtp-from and --paste-base-url, or run \"ringbin settings set expiry_digest=false\".",
 	},
 	{
 		code: CodeScrub, severity: SeverityWarning,

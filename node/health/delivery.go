@@ -26,23 +26,23 @@ func PausedReasons(webhooks []string, digest bool) []Reason {
 	return []Reason{{Code: CodeEventsPaused, Count: count, Text: strings.Join(texts, "; ")}}
 }
 
-// DigestReasons reports why the members cannot send the expiry digest.
-func DigestReasons(statuses map[storage.NodeID]peer.Status) []Reason {
+// MailReasons reports the members whose mail server fails. If `needsSender` is set, it also reports that none has one.
+func MailReasons(statuses map[storage.NodeID]peer.Status, needsSender bool) []Reason {
 	var failing []string
 	hasSender := false
 	for _, status := range statuses {
-		hasSender = hasSender || status.Digest.CanSend
-		if status.Digest.Failing {
+		hasSender = hasSender || status.Mail.CanSend
+		if status.Mail.Failing {
 			failing = append(failing, status.Name)
 		}
 	}
 	slices.Sort(failing)
 
 	switch {
-	case !hasSender:
-		return []Reason{{Code: CodeDigestFailed, Count: 1, Text: "the expiry digest is on, but no running member has a mail server"}}
+	case needsSender && !hasSender:
+		return []Reason{{Code: CodeMailFailed, Count: 1, Text: "the expiry digest is on, but no running member has a mail server"}}
 	case len(failing) > 0:
-		return []Reason{{Code: CodeDigestFailed, Count: int64(len(failing)), Text: "the mail server does not accept expiry digests from " + strings.Join(failing, ", ")}}
+		return []Reason{{Code: CodeMailFailed, Count: int64(len(failing)), Text: "the mail server does not accept email from " + strings.Join(failing, ", ")}}
 	}
 	return nil
 }

@@ -89,7 +89,7 @@ const (
 	CodeBackupStopped  = "backup_stopped"  // the regular backups of a command are overdue
 
 	CodeEventsPaused  = "events_paused" // S3 events and expiry digests are not delivered since a restore
-	CodeDigestFailed  = "digest_failed" // the expiry digest is on, but cannot be sent
+	CodeMailFailed    = "mail_failed"   // a mail server fails, or the expiry digest has none
 	CodeKeysRefused   = "keys_refused"  // S3 keys that may be from 1.0.0 were refused for lack of the scope lock or publish
 	CodeDriveOut      = "drive_out"     // a drive is missing or has failed
 	CodeDriveForeign  = "drive_foreign" // a listed drive belongs to another node or cluster

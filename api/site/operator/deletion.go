@@ -121,7 +121,7 @@ func (p *Pages) deleteAccount(v *forms.Visit) error {
 		return err
 	}
 	want, typed := confirmationFor(a), strings.TrimSpace(v.Field("typed"))
-	if !strings.EqualFold(typed, want) && !strings.EqualFold(mailbox.Address(typed), want) {
+	if !strings.EqualFold(typed, want) && !mailbox.Same(typed, want) {
 		return &storage.Error{Op: "operator.deleteAccount", Kind: storage.KindInvalid, Text: "Nothing was deleted. Type " + want + " to confirm"}
 	}
 	v.Next = accountPath(a)

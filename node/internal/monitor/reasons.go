@@ -235,14 +235,13 @@ func (mon *Monitor) countNoFaultTolerance(statuses map[storage.NodeID]peer.Statu
 	return oneIf(hasNoneToSpare && (voters.All == 2 || voters.Responding < voters.All))
 }
 
-// deliveryReasons reports what a restore has paused, and why digests are not sent.
+// deliveryReasons reports what a restore has paused, and why mail is not sent.
 func (mon *Monitor) deliveryReasons(statuses map[storage.NodeID]peer.Status) []health.Reason {
 	digestPaused, _ := mon.view.FSM.IsDigestPaused() // after an error the node halts
+	sendsDigests := mon.view.FSM.Settings().ExpiryDigest && !digestPaused
+
 	reasons := health.PausedReasons(mon.pausedWebhooks(), digestPaused)
-	if mon.view.FSM.Settings().ExpiryDigest && !digestPaused {
-		reasons = append(reasons, health.DigestReasons(statuses)...)
-	}
-	return reasons
+	return append(reasons, health.MailReasons(statuses, sendsDigests)...)
 }
 
 // pausedWebhooks returns the names of the targets that a restore has paused.

@@ -193,7 +193,7 @@ func (sr *Reporter) Status() peer.Status {
 	st.SecretPlace = sr.keys.SecretPlace()
 	st.Secrets = sr.keys.SecretsStatus()
 	st.Followers = sr.followerReports.list()
-	st.Digest = peer.DigestStatus{CanSend: sr.canSendDigests(), Failing: sr.digestsFail()}
+	st.Mail = peer.MailStatus{CanSend: sr.canSendDigests(), Failing: sr.digestsFail()}
 	return st
 }
 

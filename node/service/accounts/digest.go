@@ -3,11 +3,7 @@ package accounts
 import (
 	"context"
 	"errors"
-	netmail "net/mail"
-	"sync/atomic"
 	"time"
-
-	"github.com/wneessen/go-mail"
 
 	"ringbin/node/internal/periodic"
 	"ringbin/node/service/state"
@@ -42,7 +38,6 @@ type DigestSender struct {
 	times func() clock.Times
 
 	delivering chan struct{} // holds a value from a claim to its result, and after Close
-	failing    atomic.Bool
 	outageWait time.Duration
 }
 
@@ -54,12 +49,12 @@ func NewDigestSender(s *Service, times func() clock.Times) *DigestSender {
 // CanSend reports whether this node has a mail server.
 func (d *DigestSender) CanSend() bool { return d.s.CanMail() }
 
-// IsFailing reports whether digests are waiting because this node's mail server fails.
-func (d *DigestSender) IsFailing() bool { return d.failing.Load() }
+// IsFailing reports whether this node's mail server fails.
+func (d *DigestSender) IsFailing() bool { return d.s.IsMailFailing() }
 
 // Run sends the digests that become due, until ctx ends.
 func (d *DigestSender) Run(ctx context.Context) {
-	if !d.CanSend() {
+	if !d.s.CanMail() {
 		return
 	}
 
@@ -102,8 +97,7 @@ func (d *DigestSender) isOn() bool {
 type digestPass struct {
 	*DigestSender
 
-	waited    time.Duration // spent on deliveries, and not on the search
-	sawOutage bool
+	waited time.Duration // spent on deliveries, and not on the search
 }
 
 func (p *digestPass) run(ctx context.Context) error {
@@ -122,10 +116,6 @@ func (p *digestPass) run(ctx context.Context) error {
 			break
 		}
 		cursor = next
-	}
-
-	if !p.sawOutage {
-		p.failing.Store(false)
 	}
 	return nil
 }
@@ -219,26 +209,23 @@ func (p *digestPass) deliver(ctx context.Context, due *dueDigest) error {
 	}
 
 	letter := composeDigest(due.to, due.warnings, p.s.pasteBaseURL, p.s.state.Settings().Contact)
-	err = p.s.sendMail(ctx, letter)
-	retryAfter, refused := classifyRefusal(due.to, err)
-	p.noteOutage(err != nil && !refused)
+	err = p.s.mails.send(ctx, letter)
+	p.adjustOutageWait(err)
 
 	record.Revision++
 	if err == nil {
 		record = withDigestSent(record, due.warnings, p.times().Settled)
 	} else {
-		record.NotBefore = p.times().Running + retryAfter.Milliseconds()
+		record.NotBefore = p.times().Running + digestRetryAfter(err).Milliseconds()
 	}
 	return p.recordResult(ctx, record)
 }
 
-func (p *digestPass) noteOutage(outage bool) {
-	p.failing.Store(outage)
-	if !outage {
+func (p *digestPass) adjustOutageWait(result error) {
+	if result == nil || isRecipientError(result) {
 		p.outageWait = 0
 		return
 	}
-	p.sawOutage = true
 	p.outageWait = min(max(2*p.outageWait, digestRestLeast), outageWaitMax)
 }
 
@@ -267,26 +254,14 @@ func isSuperseded(err error) bool {
 	return kind == storage.KindConflict || kind == storage.KindNotFound
 }
 
-// classifyRefusal reports whether an error concerns only this mail, and when to try it again. Any other error is an
-// outage of the mail server.
-func classifyRefusal(to string, err error) (retryAfter time.Duration, refused bool) {
-	const serviceNotAvailable = 421 // RFC 5321, section 4.2.3
-
-	if _, malformed := netmail.ParseAddress(to); malformed != nil {
-		return rejectedRetryAfter, true
-	}
-	reply, ok := errors.AsType[*mail.SendError](err)
-	if !ok {
-		return 0, false
-	}
-
-	aboutThisMail := reply.Reason == mail.ErrSMTPRcptTo || reply.Reason == mail.ErrSMTPDataClose
-	serverWorks := reply.ErrorCode() != 0 && reply.ErrorCode() != serviceNotAvailable
+// digestRetryAfter returns how long an account's digest waits after a failure. An outage of the server delays none.
+func digestRetryAfter(err error) time.Duration {
+	refusal, isOfRecipient := errors.AsType[*recipientError](err)
 	switch {
-	case !aboutThisMail || !serverWorks:
-		return 0, false
-	case reply.IsTemp():
-		return deferredRetryAfter, true
+	case !isOfRecipient:
+		return 0
+	case refusal.temporary:
+		return deferredRetryAfter
 	}
-	return rejectedRetryAfter, true
+	return rejectedRetryAfter
 }

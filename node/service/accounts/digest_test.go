@@ -132,7 +132,7 @@ func newDigestRig(t *testing.T) *digestRig {
 		return new(net.Dialer).DialContext(ctx, network, addr)
 	}
 	cfg := SMTPConfig{Host: "127.0.0.1", Port: server.Addr.Port, From: "bin@example.com", TLS: tlsNone}
-	r.s.mails = newMailer(cfg, dial, slog.New(slog.DiscardHandler))
+	r.s.mails = newMailer(cfg, "", dial, slog.New(slog.DiscardHandler))
 	r.s.pasteBaseURL = "https://bin.example"
 	r.run(meta.SetSettings{Patch: meta.SettingsPatch{ExpiryDigest: new(true)}})
 	return r
@@ -256,8 +256,8 @@ func TestDigestAfterOutage(t *testing.T) {
 	r.addUser("ann", 5)
 	r.onDial = func() error { return errors.New("connection refused") }
 	pass := r.newPass()
-	if err := pass.deliver(t.Context(), r.findDue("ann")); err != nil || !pass.IsFailing() {
-		t.Fatalf("error %v, failing %t", err, pass.IsFailing())
+	if err := pass.deliver(t.Context(), r.findDue("ann")); err != nil || !r.s.IsMailFailing() {
+		t.Fatalf("error %v, failing %t", err, r.s.IsMailFailing())
 	}
 
 	r.onDial = func() error { return nil }
@@ -268,6 +268,19 @@ func TestDigestAfterOutage(t *testing.T) {
 		t.Fatal(err)
 	}
 	r.expectMails()
+}
+
+func TestRelayThatRefusesDelaysNoDigest(t *testing.T) {
+	t.Parallel()
+	r := newDigestRig(t)
+	r.addUser("ann", 5)
+	r.server.Refuse("RCPT", "554 5.7.1 Relay access denied")
+	if err := r.newPass().deliver(t.Context(), r.findDue("ann")); err != nil || !r.s.IsMailFailing() {
+		t.Fatalf("error %v, failing %t", err, r.s.IsMailFailing())
+	}
+
+	r.server.Refuse("", "")
+	r.expectMails("ann")
 }
 
 func TestDigestAfterCrash(t *testing.T) {

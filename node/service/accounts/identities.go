@@ -15,6 +15,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/node/audit"
 	"ringbin/node/internal/ids"
+	"ringbin/node/mailbox"
 	"ringbin/node/openid"
 	"ringbin/node/service/state"
 	"ringbin/storage"
@@ -195,7 +196,10 @@ func (s *Service) keyForOIDCIdentity(ctx context.Context, c Caller, person openi
 		}
 		return meta.Key{}, s.roleMissingError(person, p.UserRole)
 	}
-	address, verified := validEmailOf(person)
+	address, verified, err := s.emailForIdentity(person)
+	if err != nil {
+		return meta.Key{}, err
+	}
 	admit := meta.AdmitIdentity{
 		Issuer: p.Issuer, Subject: person.Subject, Admin: person.HasRole(p.AdminRole), KeyID: ids.New("key"),
 		KeyName:      sanitizeName(cmp.Or(address, sanitizeName(person.Name), person.Subject) + " at " + p.Name),
@@ -230,14 +234,25 @@ func (s *Service) roleMissingError(person openid.Person, role string) error {
 	return &storage.Error{Op: "accounts.FinishLogin", Kind: storage.KindForbidden, Code: errcode.RoleMissing}
 }
 
-// validEmailOf returns a person's e-mail address, or "" if it is not valid for an account. Accounts are
-// looked up by the lower-cased address. Lower-casing turns some non-ASCII letters, such as the Kelvin
-// sign, into ASCII. An address with such a letter could imitate another, so it counts as unverified.
+// emailForIdentity is like validEmailOf, but returns the form in which an account has the address.
+func (s *Service) emailForIdentity(person openid.Person) (address string, verified bool, err error) {
+	address, verified = validEmailOf(person)
+	if !verified {
+		return address, false, nil
+	}
+	stored, err := s.storedEmail(person.Email)
+	return cmp.Or(stored, address), true, err
+}
+
+// validEmailOf returns a person's e-mail address, or "" if it is not valid for an account. It counts as unverified if it
+// could open the account of another mailbox than the provider has verified: if [mailbox.Address] changes the part
+// before the @, or if lower-casing turns a letter such as the Kelvin sign into ASCII.
 func validEmailOf(person openid.Person) (address string, verified bool) {
-	if checkEmail("accounts.validEmailOf", person.Email) != nil {
+	address = mailbox.Address(person.Email)
+	if checkEmail("accounts.validEmailOf", address) != nil {
 		return "", false
 	}
-	return person.Email, person.EmailVerified && !imitatesASCII(person.Email)
+	return address, person.EmailVerified && mailbox.KeepsLocalPart(person.Email) && !imitatesASCII(address)
 }
 
 // imitatesASCII reports whether lower-casing turns a non-ASCII letter of an address into ASCII.

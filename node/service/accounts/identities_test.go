@@ -27,7 +27,7 @@ func newProviderRig(t *testing.T, c openid.Config) *rig {
 	r.s.provider = &openid.Provider{Config: c}
 	r.s.logger = slog.New(slog.DiscardHandler)
 	refuse := func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
-	r.s.mails = newMailer(SMTPConfig{}, refuse, r.s.logger)
+	r.s.mails = newMailer(SMTPConfig{}, "", refuse, r.s.logger)
 	return r
 }
 

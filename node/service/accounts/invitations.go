@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"ringbin/node/mailbox"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
@@ -31,8 +32,10 @@ type Invitation struct {
 	Expires int64  // Unix milliseconds
 }
 
-// invitationRefusals tell the operator why no link opens an account.
+// invitationRefusals tell the operator why there is no link. All are conflicts, because KindUnavailable would tell the
+// client that nothing has changed.
 var invitationRefusals = map[string]string{
+	errcode.MailFailed:      "The account exists, but the mail server did not accept its invitation. The node's log has the cause. Try again, or create the link without mailing it",
 	errcode.AccountDisabled: `The account is disabled. Enable it first with "ringbin account disable ACCOUNT --undo"`,
 	errcode.AccountUsesSSO:  `The account is managed by single sign-on, so no link opens it. Its owner logs in through the provider, or with a key from "ringbin key create --account ACCOUNT --name NAME"`,
 	errcode.EmailUnverified: `The account was created under an unverified address, so no link opens it. If you know its owner, give them a key from "ringbin key create --account ACCOUNT --name NAME"`,
@@ -40,7 +43,7 @@ var invitationRefusals = map[string]string{
 }
 
 // Invite creates a login link for an account, whatever the setting email_login says. It replaces the account's
-// previous invitation.
+// previous invitation, unless its mail fails.
 func (s *Service) Invite(ctx context.Context, c Caller, in NewInvitation) (Invitation, error) {
 	const op = "accounts.Invite"
 	if err := s.checkCanInvite(op, c, in); err != nil {
@@ -51,7 +54,7 @@ func (s *Service) Invite(ctx context.Context, c Caller, in NewInvitation) (Invit
 		return Invitation{}, err
 	}
 
-	if in.Account, err = s.readEmail(in.Account); err != nil {
+	if in.Account, err = s.readInvitee(op, in.Account); err != nil {
 		return Invitation{}, err
 	}
 
@@ -77,15 +80,24 @@ func (s *Service) Invite(ctx context.Context, c Caller, in NewInvitation) (Invit
 	token, hash := newLinkToken()
 	made.Expires = s.state.Now() + invitationDays*state.DayMillis
 	request := meta.RequestLogin{Account: made.Account.ID, Email: email, Token: hash, Expires: made.Expires}
-	if err := s.state.RunCommandFor(ctx, c, request); err != nil {
+	if in.Mail {
+		err = s.mailInvitation(ctx, c, request, prefix+token)
+	} else {
+		made.Link = prefix + token
+		err = s.state.RunCommandFor(ctx, c, request)
+	}
+	if err != nil {
 		return Invitation{}, explainRefusedInvitation(op, made.Account.ID, err)
 	}
-
-	if in.Mail {
-		return made, s.mailInvitation(ctx, made.Account.Email, prefix+token)
-	}
-	made.Link = prefix + token
 	return made, nil
+}
+
+// readInvitee is like readEmail, but also accepts the id of an account.
+func (s *Service) readInvitee(op, typed string) (string, error) {
+	if bare := mailbox.Address(typed); !strings.Contains(bare, "@") {
+		return bare, nil
+	}
+	return s.readEmail(op, typed)
 }
 
 func (s *Service) checkCanInvite(op string, c Caller, in NewInvitation) error {
@@ -120,8 +132,8 @@ func explainRefusedInvitation(op, account string, err error) error {
 	return &storage.Error{Op: op, Kind: storage.KindConflict, Code: storage.CodeOf(err), Text: strings.ReplaceAll(text, "ACCOUNT", account)}
 }
 
-// mailInvitation reports a failure as a conflict, because KindUnavailable would tell the client that nothing has changed.
-func (s *Service) mailInvitation(ctx context.Context, to, link string) error {
+// mailInvitation returns once the mail server has decided.
+func (s *Service) mailInvitation(ctx context.Context, c Caller, request meta.RequestLogin, link string) error {
 	body := fmt.Sprintf(`The operator of %s invites you to log in to your account.
 
 Open this link to continue. It works once and expires in %d days:
@@ -131,11 +143,23 @@ Open this link to continue. It works once and expires in %d days:
 Do not forward the link, because it gives full access to your account.
 `, hostOf(link), invitationDays, link)
 
-	if err := s.sendMail(ctx, message{To: to, Subject: "Your invitation to " + hostOf(link), Body: body}); err != nil {
-		return &storage.Error{
-			Op: "accounts.mailInvitation", Kind: storage.KindConflict, Code: errcode.MailFailed, Err: err,
-			Text: "The account exists, but the mail server did not accept its invitation. The node's log has the cause. Try again, or create the link without mailing it",
-		}
+	result, err := s.mailLink(ctx, mailedLink{
+		letter: message{To: request.Email, Subject: "Your invitation to " + hostOf(link), Body: body},
+		token:  request.Token,
+		by:     c,
+		request: func(tentative bool) meta.Command {
+			request.Tentative = tentative
+			return request
+		},
+	})
+	if err != nil {
+		return err
 	}
-	return nil
+
+	select {
+	case err := <-result:
+		return err
+	case <-ctx.Done():
+		return mailError(ctx.Err())
+	}
 }

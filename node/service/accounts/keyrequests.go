@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/hex"
+	"fmt"
 	"strings"
 	"time"
 
@@ -45,9 +46,9 @@ func (s *Service) KeysMode() string {
 // RequestKey handles a visitor's request for a Paste69 key. As [Service.KeysMode] says, it mails a link to the key, logs
 // that link, or returns the key. It returns KindUnavailable if keys can't be requested (key_requests_closed) or
 // the mail could not be sent (mail_failed).
-func (s *Service) RequestKey(ctx context.Context, name, email string) (KeyRequested, error) {
+func (s *Service) RequestKey(ctx context.Context, name, typed string) (KeyRequested, error) {
 	const op = "accounts.RequestKey"
-	email = mailbox.Address(email)
+	email := mailbox.Address(typed)
 	if err := checkEmail(op, email); err != nil {
 		return KeyRequested{}, err
 	}
@@ -65,45 +66,65 @@ func (s *Service) RequestKey(ctx context.Context, name, email string) (KeyReques
 	if mode == meta.KeysModeClosed {
 		return KeyRequested{}, &storage.Error{Op: op, Kind: storage.KindUnavailable, Code: errcode.KeyRequestsClosed}
 	}
-	if mode != meta.KeysModeOpen {
-		if err := checkMailbox(op, email); err != nil {
-			return KeyRequested{}, err
-		}
-	}
-	if err := s.admitEmail(email); err != nil {
-		return KeyRequested{}, err
-	}
 	if mode == meta.KeysModeOpen {
 		return s.createKeyWithoutMail(ctx, name, email)
 	}
 
-	isLogged := mode == meta.KeysModeLog
-	token, err := s.createKeyRequest(ctx, name, email, isLogged)
+	if err := checkMailbox(op, typed); err != nil {
+		return KeyRequested{}, err
+	}
+	stored, err := s.readEmail(op, typed)
 	if err != nil {
 		return KeyRequested{}, err
 	}
+
+	token, hash := newLinkToken()
+	request := meta.RequestKey{Email: stored, Name: name, Token: hash, Expires: s.state.Now() + tokenLife.Milliseconds()}
 	link := strings.TrimRight(s.pasteBaseURL, "/") + verifyPath + token
-	if isLogged {
-		// The link contains a secret token. Only this log line may show one, because the operator chose
-		// keys_mode "log". It is logged as a warning, so that it appears at the usual log levels.
-		s.logger.Warn("a key was requested; open this link to get it", "email", email, "link", link)
-		return KeyRequested{Delivery: "log"}, nil
+	if mode == meta.KeysModeLog {
+		return s.logKeyLink(ctx, request, email, link)
 	}
-	if err := s.mails.sendKeyLink(ctx, email, link); err != nil {
+	return s.mailKeyLink(ctx, request, email, link)
+}
+
+func (s *Service) logKeyLink(ctx context.Context, request meta.RequestKey, email, link string) (KeyRequested, error) {
+	if err := s.allowances.AdmitEmail(email); err != nil {
+		return KeyRequested{}, err
+	}
+	request.Unmailed = true
+	if err := s.state.RunCommandFor(ctx, Caller{}, request); err != nil {
+		return KeyRequested{}, err
+	}
+
+	// The link contains a secret token. Only this log line may show one, because the operator chose
+	// keys_mode "log". It is logged as a warning, so that it appears at the usual log levels.
+	s.logger.Warn("a key was requested; open this link to get it", "email", email, "link", link)
+	return KeyRequested{Delivery: "log"}, nil
+}
+
+func (s *Service) mailKeyLink(ctx context.Context, request meta.RequestKey, to, link string) (KeyRequested, error) {
+	body := fmt.Sprintf(`An API key for this email address was requested at %s.
+
+Open this link to get it. The link works once and expires in 24 hours:
+
+%s
+
+If you did not request a key, you can ignore this email.
+`, hostOf(link), link)
+
+	err := s.mailLinkToVisitor(ctx, mailedLink{
+		letter: message{To: to, Subject: "Your API key", Body: body},
+		token:  request.Token,
+		request: func(tentative bool) meta.Command {
+			request.Tentative = tentative
+			return request
+		},
+		allowance: to,
+	})
+	if err != nil {
 		return KeyRequested{}, err
 	}
 	return KeyRequested{Delivery: "email"}, nil
-}
-
-// createKeyRequest stores a key request and returns its token. The request replaces an earlier
-// one for the same address.
-func (s *Service) createKeyRequest(ctx context.Context, name, email string, isLogged bool) (string, error) {
-	token, hash := newLinkToken()
-	err := s.state.RunCommandFor(ctx, Caller{}, meta.RequestKey{
-		Email: email, Name: name, Token: hash, Expires: s.state.Now() + tokenLife.Milliseconds(),
-		Unmailed: isLogged,
-	})
-	return token, err
 }
 
 // newLinkToken returns the token of a one-time link, and the hash that the cluster stores.
@@ -117,6 +138,10 @@ func newLinkToken() (token string, hash [32]byte) {
 // createKeyWithoutMail makes a key without sending a mail. The e-mail address is unverified, so the key gets a
 // new account. It gives no access to existing accounts with the same address.
 func (s *Service) createKeyWithoutMail(ctx context.Context, name, email string) (KeyRequested, error) {
+	if err := s.allowances.AdmitEmail(email); err != nil {
+		return KeyRequested{}, err
+	}
+
 	secret := secretForms[APIPaste69].generate()
 	_, err := state.Submit[meta.Key](ctx, s.state, Caller{}, meta.OpenKey{
 		Account: ids.New("user"), KeyID: ids.New("key"), KeyHash: sha256.Sum256([]byte(secret)), API: APIPaste69, Email: email, Name: name,

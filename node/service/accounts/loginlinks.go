@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
-	netmail "net/mail"
 	"net/netip"
 	"net/url"
 	"strings"
@@ -86,26 +85,6 @@ func keepsLoginCookie(site string) bool {
 	return strings.HasSuffix("."+strings.ToLower(u.Hostname()), ".localhost")
 }
 
-// checkMailbox refuses an address unless mail to it reaches exactly that mailbox. Forms such as "x<ann@example.org>"
-// would give one mailbox any number of accounts and rate limits.
-func checkMailbox(op, email string) error {
-	if err := checkEmail(op, email); err != nil {
-		return err
-	}
-	parsed, err := netmail.ParseAddress(email)
-	isPlain := err == nil && parsed.Address == email && !imitatesASCII(email)
-	// The default addresses of init and dev would reach the administrator of the mail server.
-	isPlaceholder := strings.HasSuffix(strings.ToLower(email), "@localhost")
-	if !isPlain || isPlaceholder {
-		return invalidMailboxError(op)
-	}
-	return nil
-}
-
-func invalidMailboxError(op string) error {
-	return storage.Invalid(op, errcode.InvalidParameter, "email", "a plain address that receives mail, such as ann@example.org")
-}
-
 // RequestLoginLink mails a link that opens the account of an address, or creates it. It does the same work for every
 // address, so neither its result nor its duration reveals an account. Only the link's page says what it opens.
 // `page` is the page to open after the login, or "".
@@ -119,21 +98,15 @@ func (s *Service) RequestLoginLink(ctx context.Context, email, page string) erro
 		return err
 	}
 
-	email = mailbox.Address(email)
 	if err := checkMailbox(op, email); err != nil {
 		return err
 	}
-	// The limit is counted apart from key requests. A stranger who uses it up has then mailed the owner a valid link.
-	if err := s.admitEmail("login " + email); err != nil {
+	to := mailbox.Address(email)
+	if email, err = s.readEmail(op, email); err != nil {
 		return err
 	}
 
 	token, hash := newLinkToken()
-	request := meta.RequestLogin{Email: email, Token: hash, Expires: s.state.Now() + tokenLife.Milliseconds()}
-	if err := s.state.RunCommandFor(ctx, Caller{}, request); err != nil {
-		return err
-	}
-
 	link := prefix + token
 	if page != "" {
 		link += "&to=" + url.QueryEscape(page)
@@ -148,7 +121,16 @@ Open this link to continue. It works once and expires in 24 hours:
 Do not forward the link, because it gives full access to your account.
 If you did not request it, you can ignore this email.
 `, hostOf(prefix), link)
-	return s.mails.sendForRequest(ctx, message{To: email, Subject: "Your login link", Body: body})
+
+	return s.mailLinkToVisitor(ctx, mailedLink{
+		letter: message{To: to, Subject: "Your login link", Body: body},
+		token:  hash,
+		request: func(tentative bool) meta.Command {
+			return meta.RequestLogin{Email: email, Token: hash, Expires: s.state.Now() + tokenLife.Milliseconds(), Tentative: tentative}
+		},
+		// The limit is counted apart from key requests. A stranger who uses it up has then mailed the owner a valid link.
+		allowance: "login " + to,
+	})
 }
 
 // PendingLogin returns the account that a token would open, or the refusal of [meta.RedeemLogin]. For a sign-up, the

@@ -9,7 +9,6 @@ import (
 	"ringbin/node/internal/statetest"
 	"ringbin/node/openid"
 	"ringbin/node/service/state"
-	"ringbin/storage"
 	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
@@ -21,9 +20,9 @@ func TestWhoGetsALoginLink(t *testing.T) {
 		role, smtp, site, email string
 	}
 	// The rate limit is the last check, so refusing there sends no mail.
-	const passed = "rate_limited"
+	const passed = errcode.RateLimited
 	r := newProviderRig(t, openid.Config{})
-	r.s.admitEmail = func(string) error { return &storage.Error{Code: passed} }
+	r.s.allowances = &countedAllowances{}
 
 	for name, row := range map[string]struct {
 		change func(*input)
@@ -92,7 +91,7 @@ func TestLoginLinkWorksOnceAndExpires(t *testing.T) {
 func TestWhoGetsARequestedKey(t *testing.T) {
 	t.Parallel()
 	r := newProviderRig(t, openid.Config{})
-	r.s.admitEmail = func(string) error { return nil }
+	r.s.allowances = &countedAllowances{left: 100}
 	r.s.Close(t.Context()) // so that every mail fails
 
 	for _, row := range []struct {

@@ -14,7 +14,6 @@ import (
 	"ringbin/cluster"
 	"ringbin/node/audit"
 	"ringbin/node/internal/ids"
-	"ringbin/node/mailbox"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
@@ -50,11 +49,8 @@ func (s *Service) CreateAccount(ctx context.Context, c Caller, a NewAccount, ide
 	if err := RequireOperator(op, c); err != nil {
 		return meta.Account{}, false, err
 	}
-	email, err := s.readEmail(a.Email)
+	email, err := s.readEmail(op, a.Email)
 	if err != nil {
-		return meta.Account{}, false, err
-	}
-	if err := checkEmail(op, email); err != nil {
 		return meta.Account{}, false, err
 	}
 	name, err := ValidateText(op, "name", a.Name, accountNameMax)
@@ -67,41 +63,6 @@ func (s *Service) CreateAccount(ctx context.Context, c Caller, a NewAccount, ide
 	return state.SubmitExclusive[meta.Account](ctx, s.state, c, meta.CreateAccount{
 		ID: ids.New("user"), Email: email, Name: name, BalanceCents: a.BalanceCents, EntryID: ids.NewLedgerEntryID(s.state.Now()), Numbered: true,
 	}, idem)
-}
-
-// accountByEmail returns the account with an address as a person has typed it.
-func (s *Service) accountByEmail(typed string) (meta.Account, bool, error) {
-	return mailbox.Find(typed, s.state.Applied.AccountByEmail)
-}
-
-// readEmail returns the address that a typed text stands for: the text itself if an account has it, as in [mailbox.Find].
-func (s *Service) readEmail(typed string) (string, error) {
-	literal := strings.TrimSpace(typed)
-	_, found, err := s.state.Applied.AccountByEmail(literal)
-	if found {
-		return literal, nil
-	}
-	if err != nil || !strings.Contains(typed, "@") {
-		return mailbox.Address(typed), err // it may be the ID of an account
-	}
-	return parseEmail("accounts.readEmail", typed)
-}
-
-// parseEmail returns the bare address in a typed text, and refuses a text that would be stored as another address.
-func parseEmail(op, typed string) (string, error) {
-	email, err := mailbox.Parse(typed)
-	if err != nil {
-		return "", storage.Invalid(op, errcode.InvalidParameter, "email", err.Error())
-	}
-	return email, nil
-}
-
-func checkEmail(op, email string) error {
-	if len(email) > emailMax || strings.Count(email, "@") != 1 || strings.HasPrefix(email, "@") || strings.HasSuffix(email, "@") ||
-		strings.ContainsFunc(email, func(r rune) bool { return r <= ' ' || r == 0x7f }) {
-		return storage.Invalid(op, errcode.InvalidParameter, "email", "an address such as ann@example.org, with at most 254 characters and no spaces")
-	}
-	return nil
 }
 
 // Accounts lists accounts in the order of their ids. If email is not empty, it
@@ -153,11 +114,8 @@ func (s *Service) UpdateAccount(ctx context.Context, c Caller, id string, p Acco
 		return meta.Account{}, err
 	}
 	if p.Email != nil {
-		email, err := s.readEmail(*p.Email)
+		email, err := s.readChangedEmail(op, id, *p.Email)
 		if err != nil {
-			return meta.Account{}, err
-		}
-		if err := checkEmail(op, email); err != nil {
 			return meta.Account{}, err
 		}
 		p.Email = &email

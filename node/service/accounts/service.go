@@ -15,14 +15,20 @@ import (
 	"ringbin/node/service/state"
 )
 
+// Allowances limit how many keys and links are requested for one e-mail address.
+type Allowances interface {
+	AdmitEmail(email string) error
+	// ReturnEmail undoes AdmitEmail.
+	ReturnEmail(email string)
+}
+
 // Options are the dependencies and settings of a Service.
 type Options struct {
-	State   *state.State
-	Counts  *counters.Counts
-	Trust   *cluster.Trust
-	Sealers secrets.Source
-	// AdmitEmail limits how many keys are requested for one e-mail address.
-	AdmitEmail func(email string) error
+	State      *state.State
+	Counts     *counters.Counts
+	Trust      *cluster.Trust
+	Sealers    secrets.Source
+	Allowances Allowances
 	SMTP       SMTPConfig
 	Dial       func(ctx context.Context, network, addr string) (net.Conn, error)
 	// MaxStale is the maximum age of the metadata against which keys are checked.
@@ -45,7 +51,7 @@ type Service struct {
 	counts       *counters.Counts
 	trust        *cluster.Trust
 	sealers      secrets.Source
-	admitEmail   func(email string) error
+	allowances   Allowances
 	mails        *mailer
 	maxStale     time.Duration
 	pasteBaseURL string
@@ -63,8 +69,8 @@ func (s *Service) Close(ctx context.Context) { s.mails.close(ctx) }
 // New returns a Service.
 func New(o Options) *Service {
 	return &Service{
-		state: o.State, counts: o.Counts, trust: o.Trust, sealers: o.Sealers, admitEmail: o.AdmitEmail, provider: o.Provider,
-		mails: newMailer(o.SMTP, o.Dial, o.Logger), maxStale: o.MaxStale, pasteBaseURL: o.PasteBaseURL, siteURL: o.SiteURL, logger: o.Logger,
+		state: o.State, counts: o.Counts, trust: o.Trust, sealers: o.Sealers, allowances: o.Allowances, provider: o.Provider,
+		mails: newMailer(o.SMTP, o.PasteBaseURL, o.Dial, o.Logger), maxStale: o.MaxStale, pasteBaseURL: o.PasteBaseURL, siteURL: o.SiteURL, logger: o.Logger,
 		plainHTTP: o.PlainHTTP, minioRoot: o.MinIORoot,
 	}
 }

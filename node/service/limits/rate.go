@@ -23,6 +23,10 @@ const bucketsMax = 100_000
 // reportsPerHour is how many reports of abuse a node takes from one address.
 const reportsPerHour = 10
 
+// unsentPerMinute is how many requests whose mail has failed are free for one address. It keeps a client from
+// flooding a failing mail server.
+const unsentPerMinute = 30
+
 // RateClass is the kind of a request to Paste69, or a report of abuse. Each kind has
 // its own limits.
 type RateClass int
@@ -43,6 +47,7 @@ const rateClasses = int(RateReports) + 1
 type rates struct {
 	keys, addrs *buckets // for HashBin
 	emails      *buckets // key requests by e-mail address
+	unsent      *buckets // key requests that were returned, by client
 	stored      *buckets // bytes that clients without a key store
 	pasteKeys   [rateClasses]*buckets
 	pasteAddrs  [rateClasses]*buckets
@@ -80,7 +85,7 @@ func allowanceOf(r meta.Rate) allowance {
 
 func newRates() *rates {
 	cache := func() *buckets { return fairshare.NewRecent[*bucket](bucketsMax) }
-	r := &rates{keys: cache(), addrs: cache(), emails: cache(), stored: cache()}
+	r := &rates{keys: cache(), addrs: cache(), emails: cache(), unsent: cache(), stored: cache()}
 	for class := range rateClasses {
 		r.pasteKeys[class], r.pasteAddrs[class] = cache(), cache()
 	}
@@ -142,8 +147,46 @@ func (s *Service) CheckWrongSecrets(a netip.Addr) error {
 // AdmitEmail limits how many API keys can be requested for one e-mail address in a day. The limit is per recipient,
 // since anybody can enter another person's address. It returns the same errors as Admit.
 func (s *Service) AdmitEmail(email string) error {
-	_, err := takeToken(s.rates.emails, fairshare.AccountTenant(strings.ToLower(email)), allowancePer(24*time.Hour, s.state.Settings().Paste69.Rates.KeyRequestsPerDayEmail), "email")
+	_, err := takeToken(s.rates.emails, emailTenant(email), s.emailAllowance(), "email")
 	return err
+}
+
+// ReturnEmail undoes AdmitEmail for a mail that was not sent.
+func (s *Service) ReturnEmail(email string) {
+	returnToken(s.rates.emails, emailTenant(email), s.emailAllowance())
+}
+
+func emailTenant(email string) fairshare.Tenant {
+	return fairshare.AccountTenant(strings.ToLower(email))
+}
+
+func (s *Service) emailAllowance() allowance {
+	return allowancePer(24*time.Hour, s.state.Settings().Paste69.Rates.KeyRequestsPerDayEmail)
+}
+
+// ReturnUnsentRequest undoes Admit for a request of RateKeyRequests whose result says that its mail cannot be sent at
+// present. A request for an unknown recipient still counts, so that a client cannot search the server's mailboxes.
+func (s *Service) ReturnUnsentRequest(a netip.Addr, result error) {
+	if !accounts.IsMailWorthRetrying(result) {
+		return
+	}
+
+	client := fairshare.ClientTenant(a)
+	if _, err := takeToken(s.rates.unsent, client, allowancePer(time.Minute, unsentPerMinute), "ip"); err != nil {
+		return
+	}
+	returnToken(s.rates.pasteAddrs[RateKeyRequests], client, allowancePer(time.Hour, s.state.Settings().Paste69.Rates.KeyRequestsPerHour))
+}
+
+// returnToken undoes takeToken.
+func returnToken(cache *buckets, who fairshare.Tenant, a allowance) {
+	for name, times := range who.Counted {
+		b := cache.GetOrCreate(name, func() *bucket { return &bucket{} })
+		b.mu.Lock()
+		b.refill(time.Now(), a.scaledBy(times))
+		b.used = max(0, b.used-1)
+		b.mu.Unlock()
+	}
 }
 
 // countRequest takes a token for a request, and reports the bucket's state to its context.

@@ -43,7 +43,7 @@ func (s *Service) requireMailServer(ctx context.Context, setting string) error {
 
 	s.monitor.CheckHealth(ctx) // a member may just have been restarted with one
 	for _, status := range s.monitor.LastStatuses() {
-		if status.Digest.CanSend {
+		if status.Mail.CanSend {
 			return nil
 		}
 	}

@@ -36,7 +36,7 @@ tests:
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="log_full"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="backup_not_pruned"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="events_paused"}'}
-      - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="digest_failed"}'}
+      - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="mail_failed"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="backup_gap"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="standby_behind"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="backup_vanished"}'}
@@ -78,7 +78,7 @@ tests:
           - {value: 1, labels: '{alertname="RingbinBackupNotPruned"}'}
           - {value: 1, labels: '{alertname="RingbinEventsLost"}'}
           - {value: 1, labels: '{alertname="RingbinEventsPaused"}'}
-          - {value: 1, labels: '{alertname="RingbinDigestFailed"}'}
+          - {value: 1, labels: '{alertname="RingbinMailFailed"}'}
           - {value: 1, labels: '{alertname="RingbinBackupGap"}'}
           - {value: 1, labels: '{alertname="RingbinBackupVanished"}'}
           - {value: 1, labels: '{alertname="RingbinStandby"}'}

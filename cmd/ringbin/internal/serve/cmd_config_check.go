@@ -213,15 +213,15 @@ func (c configCheck) checkNode(cfg node.Config) error {
 		return cfg.Check()
 	}
 
-	if warning := cfg.SMTP.Warning(); warning != "" {
-		cli.Warn(c.cmd, "%s", warning)
-	}
 	if c.testsPaths() {
 		if err := testOtherPaths(cfg); err != nil {
 			return err
 		}
 	}
-	return cfg.Check()
+	if err := cfg.Check(); err != nil {
+		return err
+	}
+	return cfg.SMTP.CheckCombination()
 }
 
 // withNodeConfig reads the file as "serve" does, and passes the result to `use`.

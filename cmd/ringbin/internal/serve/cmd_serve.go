@@ -306,7 +306,7 @@ func addMailFlags(f *pflag.FlagSet, c *accounts.SMTPConfig) {
 	f.StringVar(&c.PasswordFile, "smtp-password-file", "", "file with the SMTP password; RINGBIN_SMTP_PASSWORD can hold the password itself")
 	cli.AddSecretOption(f, &c.Password, "smtp-password", "smtp-password-file", "the user's password")
 	f.StringVar(&c.From, "smtp-from", "", "sender address for email")
-	f.StringVar(&c.TLS, "smtp-tls", "starttls", "starttls, tls (from the first byte), or none")
+	f.StringVar(&c.TLS, "smtp-tls", "", "starttls, tls (from the first byte), or none; default: tls on port 465, and otherwise starttls")
 }
 
 // serve runs one node until ctx ends, the node fails, or the other site replaces its cluster.
