@@ -14,7 +14,7 @@ export GO PREFIX DESTDIR VERSION TARGETS
 TAGS := $(shell GO='$(GO)' sh cmd/ringbin/package/tags.sh)
 export GOFLAGS := $(strip -trimpath -tags=$(TAGS) -gcflags=all=-dwarf=false $(GOFLAGS))
 
-.PHONY: help changed docs dev build install dist boxes try-containers try-kubernetes try-install try-cluster drill test check race race-quick precompile lint mistakes chaos soak matrix mutants sim power-cuts histories moments stops screens images fixtures upgrade suites bench compare scale fuzz clean
+.PHONY: help changed docs dev build install dist boxes try-containers try-kubernetes try-install try-cluster try-postfix drill test check race race-quick precompile lint mistakes chaos soak matrix mutants sim power-cuts histories moments stops screens images fixtures upgrade suites bench compare scale fuzz clean
 
 dev: build ## three nodes on loopback, with an account, a key and curl lines
 	./bin/ringbin dev --data-dir ./dev
@@ -50,6 +50,9 @@ try-install: ## the commands of docs/start/install.md and the units, under real 
 
 try-cluster: ## the commands of docs/start/cluster.md and others, on machines that are network namespaces
 	RINGBIN_MACHINES=1 $(GO) test -vet=off -count=1 -v -parallel 3 -timeout 20m -run 'Machines$$' ./testcluster/manual
+
+try-postfix: ## as root, login links through Debian's Postfix in every mode, and its outage; needs postfix, sasl2-bin and libsasl2-modules
+	RINGBIN_POSTFIX=1 $(GO) test -vet=off -count=1 -v -exec 'unshare --net --pid --fork --mount-proc --kill-child' ./testcluster/postfix
 
 DRILL ?= full
 drill: ## the manual's recovery procedures on mounted disks that fail; DRILL=short runs each once, and TRIALS=REGEXP selects some
