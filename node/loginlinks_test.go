@@ -336,3 +336,46 @@ func TestMailOutageUsesNoAllowance(t *testing.T) {
 	s.expect("POST /login/signup", "email=other@example.org", http.StatusTooManyRequests, "")
 	waitUntil(t, "the end of the health reason", func() bool { return !isReported() })
 }
+
+// TestLinksOfSeveralNodes requests each link from another node, and changes the leader while the last mail is being sent.
+func TestLinksOfSeveralNodes(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	ctx := t.Context()
+	servers := map[string]*smtptest.Server{
+		"n0": smtptest.Serve(t, smtptest.Mode{}), "n1": smtptest.Serve(t, smtptest.Mode{}), "n2": smtptest.Serve(t, smtptest.Mode{Hold: true}),
+	}
+	servers["n1"].Refuse(".", "451 4.3.0 try again later")
+	r := binRigOf(t, openEdited(t, 3, func(c *node.Config) { mailThrough(servers[c.Name])(c) }))
+
+	invite := func(i int) error {
+		_, err := r.s(i).Accounts.Invite(ctx, r.op, accounts.NewInvitation{Account: "kate@example.org", Mail: true})
+		return err
+	}
+	tokenFrom := func(name string) string {
+		_, rest, _ := strings.Cut(strings.ReplaceAll(<-servers[name].Mails, "=\r\n", ""), "token=3D")
+		return rest[:64]
+	}
+	works := func(token string) bool {
+		_, err := r.s(1).Accounts.PendingLogin(ctx, token)
+		return err == nil
+	}
+
+	code(t, "the first mail", invite(0), "")
+	first := tokenFrom("n0")
+	code(t, "the refused mail", invite(1), "mail_failed")
+
+	result := make(chan error)
+	go func() { result <- invite(2) }()
+	last := tokenFrom("n2")
+	for _, n := range r.nodes {
+		waitUntil(t, "a change of the leader", func() bool { return n.HandOver(ctx) == nil })
+	}
+	waitUntil(t, "both links work", func() bool { return works(first) && works(last) })
+
+	servers["n2"].ReleaseHeldMail()
+	code(t, "the last mail", <-result, "")
+	if works(first) || !works(last) {
+		t.Errorf("the first link works: %t, and the last: %t", works(first), works(last))
+	}
+}

@@ -142,7 +142,7 @@ func readKeyRequest(r *http.Request) (name, email string, err error) {
 	if name = strings.TrimSpace(naming.CleanText(name)); len(name) > personMax {
 		return "", "", storage.Invalid("paste69", codeInvalidName, "name", fmt.Sprintf("at most %d bytes", personMax))
 	}
-	return name, email, nil
+	return name, strings.TrimSpace(email), nil
 }
 
 // readToken reads the token from the body or the query. It returns "" if there is

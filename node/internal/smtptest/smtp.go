@@ -18,8 +18,11 @@ import (
 	"time"
 )
 
-// User and Password are the only login that a server accepts.
-const User, Password = "node", "secret"
+// The only login that a server accepts.
+const (
+	User     = "node"
+	Password = "secret"
+)
 
 // Hang is a reply for [Server.Refuse] that the server never sends.
 const Hang = "hang"

@@ -64,9 +64,10 @@ var (
 	recipientStatus = regexp.MustCompile(`^[45]\.(1\.(1|2|3|4|6|10)|2\.[1-3]|6\.7)\b`)
 	serverStatus    = regexp.MustCompile(`^[45]\.(1\.[78]|[37]\.\d+)\b`) // the sender's address, the system, or a policy
 
-	namesServerFault = regexp.MustCompile(`relay|sender|client|helo|ehlo|auth|local problem`)
-	namesGreylisting = regexp.MustCompile(`gr[ae]y-?list`)
-	namesRecipient   = regexp.MustCompile(`recipient|mailbox|user`)
+	// The usual words of replies, for servers whose codes are missing or imprecise.
+	namesServerFault = regexp.MustCompile(`relay|sender|client|helo|ehlo|greeting|auth|blocked|bl[ao]cklist|prohibit|rate.?limit|local problem`)
+	blamesRecipient  = regexp.MustCompile(`(no such|unknown) (user|recipient|mailbox)|(user|recipient|mailbox) unknown|gr[ae]y-?list`)
+	namesRecipient   = regexp.MustCompile(`recipient|mailbox|user|address`)
 
 	// mailboxReplies are the reply codes of RFC 5321 about an address or its mailbox.
 	mailboxReplies = []int{450, 501, 550, 551, 552, 553}
@@ -87,9 +88,13 @@ func concernsRecipient(reply *textproto.Error, to string, stage mailStage) bool 
 	switch {
 	case reply.Code == serviceNotAvailable:
 		return false
-	case recipientStatus.MatchString(reply.Msg) || namesGreylisting.MatchString(text):
+	case recipientStatus.MatchString(reply.Msg):
 		return true
-	case stage == atContent || serverStatus.MatchString(reply.Msg) || namesServerFault.MatchString(text):
+	case namesServerFault.MatchString(text):
+		return false
+	case blamesRecipient.MatchString(text):
+		return true
+	case stage == atContent || serverStatus.MatchString(reply.Msg):
 		return false
 	case anyStatus.MatchString(reply.Msg):
 		return namesRecipient.MatchString(text)

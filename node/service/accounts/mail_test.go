@@ -188,6 +188,7 @@ func TestWhoIsRefused(t *testing.T) {
 		"504 5.5.2 <TO>: Recipient address rejected: need fully-qualified address":          true,
 		"550 5.4.1 Recipient address rejected: Access denied":                               true,
 		"451 4.7.1 Greylisted, try again later":                                             true,
+		"553 5.3.0 <TO>... No such user here":                                               true,
 		"452 4.2.2 over quota":                                                              true,
 		"550 Unrouteable address":                                                           true,
 		"550 TO is unknown":                                                                 true,
@@ -202,6 +203,7 @@ func TestWhoIsRefused(t *testing.T) {
 		"451 4.3.0 <TO>: Temporary lookup failure":                             false,
 		"550 relay not permitted":                                              false,
 		"550 Sender verify failed":                                             false,
+		"550 Administrative prohibition":                                       false,
 		"530 log in first":                                                     false,
 		"451 try again later":                                                  false,
 		"421 4.2.1 closing":                                                    false,
@@ -286,5 +288,23 @@ func TestServerThatHangsAtTheContent(t *testing.T) {
 	hanging.abort(errors.New("timeout"))
 	if err := <-result; err == nil || s.IsMailFailing() {
 		t.Errorf("after the repair, the old mail has the result %v, and failing is %t", err, s.IsMailFailing())
+	}
+}
+
+func TestClosingAbortsMailWhenItsTimeIsUp(t *testing.T) {
+	t.Parallel()
+	server := smtptest.Serve(t, smtptest.Mode{Hold: true})
+	s := &Service{mails: mailerFor(t, server)}
+	result := make(chan error)
+	go func() { result <- s.mails.send(t.Context(), news) }()
+	<-server.Mails // the server has the mail, and does not say so
+
+	closing, giveUp := context.WithCancel(t.Context())
+	giveUp()
+	s.Close(closing)
+	for _, err := range []error{<-result, s.mails.send(t.Context(), news)} {
+		if storage.CodeOf(err) != errcode.MailFailed || s.IsMailFailing() {
+			t.Errorf("got %v, failing %t", err, s.IsMailFailing())
+		}
 	}
 }
