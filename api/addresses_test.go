@@ -24,8 +24,11 @@ func TestAddressesAsMailProgramsCopyThem(t *testing.T) {
 
 	bob := d.operator("/api/admin/accounts", `{"email":"\"Ray, Bob\" <bob@example.com>","name":"Bob"}`)["id"]
 	admin(http.MethodGet, "/accounts/bob@example.com", "", http.StatusOK, bob)
-	admin(http.MethodPost, "/accounts", `{"email":"mailto:bob@example.com","name":"Bob"}`, http.StatusConflict, "email_taken")
-	for _, unreadable := range []string{"Lee, Ann <lee@example.com>", "<lee@example.com>;", "[lee@example.com]"} {
+	for _, copied := range []string{"mailto:bob@example.com", "<bob@example.com>;", "[bob@example.com]", "'bob@example.com'.", "bob@example.com\u200b"} {
+		admin(http.MethodPost, "/accounts", `{"email":"`+copied+`","name":"Bob"}`, http.StatusConflict, "email_taken")
+		admin(http.MethodGet, "/accounts/"+url.PathEscape(copied), "", http.StatusOK, bob)
+	}
+	for _, unreadable := range []string{"Lee, Ann <lee@example.com>", "<lee@example.com", "lee@example,com"} {
 		admin(http.MethodPost, "/accounts", `{"email":"`+unreadable+`","name":"Ann"}`, http.StatusBadRequest, "with quotes around a name")
 	}
 	admin(http.MethodPatch, "/accounts/"+bob, `{"email":"Bob <ray@example.com>"}`, http.StatusOK, `"email":"ray@example.com"`)
