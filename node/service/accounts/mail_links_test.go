@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"ringbin/node/internal/ids"
 	"ringbin/node/internal/smtptest"
@@ -16,6 +17,7 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/wait"
 )
 
 // countedAllowances is one allowance for all addresses.
@@ -65,6 +67,14 @@ var linkToken = regexp.MustCompile(`token=([0-9a-f]{64})\r\n`)
 
 // nextToken returns the token in the next mail.
 func (r linkRig) nextToken() string {
+	r.t.Helper()
+	wait.Until(r.t, 10*time.Second, "a mail", func() string {
+		if len(r.server.Mails) == 0 {
+			return "none has arrived"
+		}
+		return ""
+	})
+
 	mail := strings.NewReplacer("=\r\n", "", "=3D", "=").Replace(<-r.server.Mails)
 	return linkToken.FindStringSubmatch(mail)[1]
 }
