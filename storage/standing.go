@@ -23,12 +23,23 @@ type Standing struct {
 	Owned   bool     // this node owns the CID in the current ring or the next one, and it is not Replaced
 	Settled bool     // the ring and the content's form are not about to change, and are at least as old as Grace
 	Owners  []NodeID // in the current ring
+	Changed int64    // when the ring or the content's form last changed
+
+	// Fence is a time before which this node's receipts for the blob can never count again. It is 0 if a ring assigns
+	// the blob to this node, and below cluster level 8.
+	Fence int64
+	// ShortOfSpace lets a leftover go before its grace period is over. It is the only fact that is not from the metadata.
+	ShortOfSpace bool
 
 	Replaced bool // the content is referenced, but this blob is no part of its [Form]
+	Fallback bool // it is Replaced by shards that are about to be decoded, or would not survive the loss of a zone
 	// Witnesses has every blob of the content's form on each of its owners in the current ring. It is empty unless the
 	// content is referenced and the blob is not Owned, and also if a blob of the form has no owner.
 	Witnesses []Witness
 }
+
+// IsLeftover reports whether the copy belongs to referenced content, and remains from an earlier ring or form.
+func (s Standing) IsLeftover() bool { return s.Referenced && !s.Owned }
 
 // Witness is a blob on a node. A node gives up a blob of referenced content only if it has witnesses, and all are good.
 type Witness struct {
@@ -72,18 +83,23 @@ func (f Fate) String() string {
 //   - FateMoved: neither the current nor the next ring makes this node an owner, and only the receipts of
 //     owners count. A later ring makes the node an owner only after it has reported that it holds the copies
 //     assigned to it. The node checks that only after all erasures decided earlier have ended. Receipts from
-//     when the node was an owner before have expired, as for FateOrphan.
+//     when the node was an owner before have expired, as for FateOrphan. Or they are older than s.Fence: only a
+//     later command that sets a ring can make the node an owner again, and that expires all such receipts.
 //   - FateMoved of a Replaced blob: a form becomes current only through a command with valid receipts for its blobs.
 //     An earlier command would be visible in s. A later one refuses this copy's receipts, which have expired as for
 //     FateOrphan, and a new receipt needs the CID's lock. A restore needs no receipts, but stores its replicas anew.
 //
 // The witnesses and the age of the ring and the form are no part of these proofs. They guard against failing
-// disks and bugs.
+// disks and bugs. A node that is short of space does without the age, but never without the witnesses.
 func (s Standing) Fate(copied BlobInfo) Fate {
 	age := s.Now - copied.Time
 	untouched := age >= s.Grace
+	hasServedGrace := s.Settled && untouched
+	hasNoValidReceipt := age >= s.Unclaimed || copied.Time < s.Fence
+	mayGoEarly := s.ShortOfSpace && hasNoValidReceipt
+
 	switch {
-	case s.Referenced && !s.Owned && s.Settled && untouched:
+	case s.IsLeftover() && !s.Fallback && (hasServedGrace || mayGoEarly):
 		return FateMoved
 	case s.Referenced || s.Waiting:
 		return FateKeep

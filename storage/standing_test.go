@@ -15,6 +15,8 @@ func TestFate(t *testing.T) {
 	restored := Standing{Now: copied.Time + grace, Epoch: copied.Time + 1}
 	replaced := moved
 	replaced.Replaced = true
+	fenced := Standing{Now: copied.Time + 1, Referenced: true, ShortOfSpace: true, Fence: copied.Time + 1}
+	expired := Standing{Now: copied.Time + unclaimed, Referenced: true, ShortOfSpace: true, Replaced: true}
 
 	for name, tt := range map[string]struct {
 		base   Standing
@@ -32,6 +34,18 @@ func TestFate(t *testing.T) {
 		"replaced":             {replaced, func(*Standing) {}, FateMoved},
 		"replaced, unsettled":  {replaced, func(s *Standing) { s.Settled = false }, FateKeep},
 		"replaced, too recent": {replaced, func(s *Standing) { s.Now-- }, FateKeep},
+		"replaced, a fallback": {replaced, func(s *Standing) { s.Fallback = true }, FateKeep},
+
+		"short of space":                  {fenced, func(*Standing) {}, FateMoved},
+		"no longer short of space":        {fenced, func(s *Standing) { s.ShortOfSpace = false }, FateKeep},
+		"short of space, owned":           {fenced, func(s *Standing) { s.Owned = true }, FateKeep},
+		"short of space, at the fence":    {fenced, func(s *Standing) { s.Fence-- }, FateKeep},
+		"short of space, deleted":         {fenced, func(s *Standing) { s.Referenced, s.Waiting = false, true }, FateKeep},
+		"short of space, unknown":         {fenced, func(s *Standing) { s.Referenced = false }, FateKeep},
+		"short of space, replaced":        {expired, func(*Standing) {}, FateMoved},
+		"short of space, a valid receipt": {expired, func(s *Standing) { s.Now-- }, FateKeep},
+		"short of space, a fallback":      {expired, func(s *Standing) { s.Fallback = true }, FateKeep},
+		"replaced, with expired receipts": {expired, func(s *Standing) { s.ShortOfSpace = false }, FateKeep},
 
 		"condemned":                     {condemned, func(*Standing) {}, FateCondemned},
 		"condemned, on an owner":        {condemned, func(s *Standing) { s.Owned = true }, FateCondemned},

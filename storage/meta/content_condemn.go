@@ -51,9 +51,10 @@ func (s Settings) erasedRecordRetentionMillis() int64 { return 2 * s.deletionGra
 // oldestValidReceiptTime returns the earliest issue time of a receipt (a node's confirmation of a stored copy) that is
 // still valid, on the cluster's monotonic clock. Receipts expire with age, and also whenever DeletionGraceSeconds
 // changes. That setting decides when nodes erase unreferenced copies (see UnclaimedMillis). A lagging node might still
-// use the old value, and so might already have erased a copy that it confirmed before the change.
+// use the old value, and so might already have erased a copy that it confirmed before the change. A new ring expires
+// receipts, too: see [ringStatus.receiptFence].
 func (t *tx) oldestValidReceiptTime() int64 {
-	return max(t.now.Running-t.cache.settings.receiptValidityMillis(), t.cache.graceSince)
+	return max(t.now.Running-t.cache.settings.receiptValidityMillis(), t.cache.receiptsSince)
 }
 
 // putBlob writes the record of a blob. It also updates tableUnreferenced and tableCondemned,
@@ -315,15 +316,20 @@ func (s *state) erasureStanding(self storage.NodeID, name, content storage.CID, 
 	}
 	form := s.formOf(content, b)
 	st.Replaced = st.Referenced && !slices.Contains(form.Blobs(), name)
-	st.Owned = !st.Replaced && (s.ring.Owns(self, name) || s.next != nil && s.next.Owns(self, name))
-	st.Settled = s.next == nil && s.now.Running-max(s.ringStatus.Since, b.Shards.Since) >= st.Grace
-	if st.Replaced && form.Scheme.IsCoded() && (!s.wantedScheme(content).IsCoded() || !s.ring.Protects(content.Partition(), form.Scheme)) {
-		st.Settled = false // the content is about to be decoded, or its shards would not survive the loss of a zone
+	isAssigned := s.ring.Owns(self, name) || s.next != nil && s.next.Owns(self, name)
+	st.Owned = isAssigned && !st.Replaced
+	st.Changed = max(s.ringStatus.Since, b.Shards.Since)
+	st.Settled = s.next == nil && s.now.Running-st.Changed >= st.Grace
+	if !isAssigned && s.level >= Level8 {
+		st.Fence = s.ringStatus.receiptFence(s.now.Running)
+	}
+	if st.Replaced && form.Scheme.IsCoded() {
+		st.Fallback = !s.wantedScheme(content).IsCoded() || !s.ring.Protects(content.Partition(), form.Scheme)
 	}
 	for _, o := range s.ring.OwnersOf(name) {
 		st.Owners = append(st.Owners, o.ID)
 	}
-	if st.Referenced && !st.Owned {
+	if st.IsLeftover() {
 		st.Witnesses = witnessesOf(s.ring, form)
 	}
 	return st

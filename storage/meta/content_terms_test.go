@@ -97,7 +97,7 @@ func TestTermsOfReceipts(t *testing.T) {
 		{"other content", func() { r.CID = sized(gib, 2) }, "not_enough_replicas"},
 		{"too old", func() { r.Time-- }, "not_enough_replicas"},
 		{"half a grace period old", func() { x.cache.settings.DeletionGraceSeconds = 1799 }, "not_enough_replicas"},
-		{"the grace period has changed", func() { x.cache.graceSince = r.Time + 1 }, "not_enough_replicas"},
+		{"the grace period has changed", func() { x.cache.receiptsSince = r.Time + 1 }, "not_enough_replicas"},
 		{"no generation", func() { r.Generation = 0 }, "not_enough_replicas"},
 		{"condemned since", func() { x.putBlob(oneGiB, blobRecord{Condemned: 2}) }, "not_enough_replicas"},
 		{"below the floor", func() { table.Put(x, singletonKey(singleFloor), uint64(2)) }, "not_enough_replicas"},
@@ -132,6 +132,32 @@ func TestTermsOfErasingAMovedCopy(t *testing.T) {
 		{"the form is new", func() { b.Shards.Since = s.ringStatus.Since + 1 }, false},
 		{"no ring", func() { s.ring = nil }, false},
 		{"not referenced", func() { b.References = 0 }, false},
+	})
+}
+
+// TestTermsOfTheFence checks the time before which a node that is short of space may erase its copies.
+func TestTermsOfTheFence(t *testing.T) {
+	t.Parallel()
+	x := newTrial(t)
+	var s state
+	const changed = atRunning - 2*fenceLagMillis
+
+	x.check(func(vary func()) any {
+		s = state{cached: *x.cache, now: x.now}
+		s.level = Level8
+		s.ringStatus.Since = changed
+		vary()
+
+		if fence := s.erasureStanding("n4", oneGiB, oneGiB, blobRecord{References: 1}).Fence; fence != changed {
+			return fence
+		}
+		return true
+	}, []term{
+		{"an owner", func() { s.ring = new(testRing(1, 1, "n4")) }, int64(0)},
+		{"an owner in the next ring", func() { s.next = new(testRing(2, 1, "n4")) }, int64(0)},
+		{"the ring is changing for others", func() { s.next = s.ring }, true},
+		{"the ring has just changed", func() { s.ringStatus.Since = atRunning }, int64(atRunning - fenceLagMillis)},
+		{"a new ring would expire no receipts", func() { s.level = Level7 }, int64(0)},
 	})
 }
 

@@ -105,7 +105,8 @@ const (
 	//   - moves: [MoveObjects], and [ForgetDisplaced].Rows;
 	//   - uploads: a renewal follows its filename, [KeepLostUpload], [Entry].Renewal, a cost limit in [CommitUpload],
 	//     and [Resumable];
-	//   - content: a new reference with [ShardReceipts] keeps the shards, and undo's limit follows the quota;
+	//   - content: a new reference with [ShardReceipts] keeps the shards, undo's limit follows the quota, and [SetRing]
+	//     expires old receipts;
 	//   - undo: a bucket keeps its Deny statements, an object that was not public stays private, and an upload gets no renewal.
 	Level8 Level = 8
 

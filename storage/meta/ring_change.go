@@ -90,6 +90,14 @@ type ringStatus struct {
 	Held  bool  `cbor:"3,keyasint,omitempty"` // the operator allows no new ring
 }
 
+// fenceLagMillis spares the receipts of uploads in progress when one change of the ring closely follows another.
+const fenceLagMillis = 5000
+
+// receiptFence returns the time before which receipts expire if a ring is set at the running time `now`. The result
+// never falls. So a node that no ring assigns a blob to can erase a copy from before the present fence: the ring that
+// makes it an owner again expires its receipts for that copy.
+func (s ringStatus) receiptFence(now int64) int64 { return min(s.Since, now-fenceLagMillis) }
+
 // partitionsRecord lists the partitions that a node has finished copying during a change of the placement ring.
 type partitionsRecord struct {
 	Version     uint64       `cbor:"1,keyasint"`
@@ -143,6 +151,9 @@ func (t *tx) setRing(_ Header, c SetRing) none {
 	name := singleNextRing
 	if t.cache.ring == nil {
 		name = singleRing
+	}
+	if fence := t.cache.ringStatus.receiptFence(t.now.Running); t.level() >= Level8 && fence > t.cache.receiptsSince {
+		table.Put(t, singletonKey(singleReceiptsSince), fence)
 	}
 	table.Put(t, singletonKey(name), c.Ring)
 	t.recordRingChangeTime(nil)
@@ -385,6 +396,9 @@ func (f *FSM) RingChange() RingChange {
 	}
 	return c
 }
+
+// RingChangedAt returns the running time when the current or the next ring last changed.
+func (f *FSM) RingChangedAt() int64 { return f.state.Load().ringStatus.Since }
 
 // UnsyncedPartitions returns the version of the next placement ring, and the partitions that a node must still copy and
 // report for it. It omits partitions that the node has reported, or whose owners are the same in both rings.

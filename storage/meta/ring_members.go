@@ -21,10 +21,10 @@ type cached struct {
 	counters   *counters
 	handover   SiteHandover
 
-	graceSince int64  // running time when the deletion grace last changed
-	epoch      Epoch  // zero in the first epoch
-	restores   uint64 // see codingRecord
-	masterKeys []MasterKey
+	receiptsSince int64  // see singleReceiptsSince
+	epoch         Epoch  // zero in the first epoch
+	restores      uint64 // see codingRecord
+	masterKeys    []MasterKey
 
 	scopeUpgrade scopeUpgrade
 }
@@ -45,7 +45,7 @@ func readCachedRecords(r table.Reader, was *counters, index uint64) *cached {
 	settings, ok := table.Get[Settings](r, singletonKey(singleSettings))
 	c.settings, c.whole = withDefaults(settings, ok)
 	c.level, _ = table.Get[Level](r, singletonKey(singleLevel))
-	c.graceSince, _ = table.Get[int64](r, singletonKey(singleGraceSince))
+	c.receiptsSince, _ = table.Get[int64](r, singletonKey(singleReceiptsSince))
 	c.scopeUpgrade, _ = table.Get[scopeUpgrade](r, singletonKey(singleScopeUpgrade))
 	c.epoch, _ = table.Get[Epoch](r, singletonKey(singleEpoch))
 	c.handover, _ = table.Get[SiteHandover](r, singletonKey(singleHandover))

@@ -178,6 +178,7 @@ func (s *formSearch) stepCommits(w formWorld, try tryFunc) {
 // mayErase decides about a node's blob by the state that the node has applied, and asks the witnesses.
 func (s *formSearch) mayErase(w formWorld, n, blob int) bool {
 	held, st := w.nodes[n].blobs[blob], s.standing(w.nodes[n].at, n, blob)
+	st.ShortOfSpace = true // it only ever permits more erasures
 	if s.bugs.atOnce && st.Replaced {
 		st.Settled, st.Grace = true, 0
 	}

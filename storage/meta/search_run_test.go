@@ -23,6 +23,10 @@ var (
 
 	startDeleted = []string{"upload", "delete 0"}                                                // the grace of content 0 has just begun
 	startEarly   = []string{"upload", "delete 0", "put 0 on a", "put 0 on b", "condemn 0 early"} // condemned while its receipts are fresh
+
+	// A second upload of content 0 has its receipts, and is still to commit when a may erase its copy early.
+	startCrowded  = []string{"upload", "put 0 on a", "put 0 on b", "tick", "tick", "set ring", "synced on b", "synced on c"}
+	startRelieved = then(startCrowded, "erase 0 on a", "delete 0", "set ring")
 )
 
 // TestNothingReferencedIsErased checks I1, I12 and I13: after any few steps of
@@ -39,6 +43,7 @@ func TestNothingReferencedIsErased(t *testing.T) {
 		bug   mutant
 		grace bool
 		early bool
+		short bool
 	}{
 		{name: "fresh", start: startFresh},
 		{name: "live", start: startLive},
@@ -51,6 +56,8 @@ func TestNothingReferencedIsErased(t *testing.T) {
 		{name: "orphan", start: startOrphan, grace: true},
 		{name: "deleted above the quota", start: startDeleted, early: true},
 		{name: "condemned early", start: startEarly, early: true, grace: true},
+		{name: "short of space", start: startCrowded, short: true},
+		{name: "short of space, and an owner again", start: startRelieved, short: true},
 		// Generations alone are enough, too: here neither receipts nor copies have an
 		// age.
 		{name: "by generations alone", start: startForgotten, bug: mutant{noAge: true, noOrphans: true}},
@@ -58,7 +65,7 @@ func TestNothingReferencedIsErased(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			s := newSearch(t, c.bug)
-			s.grace, s.early = c.grace, c.early
+			s.grace, s.early, s.short = c.grace, c.early, c.short
 			steps := depth + c.deep
 			bad, worlds := explore(s.start(c.start...), steps, s.step, s.broken)
 			t.Logf("%d worlds, %d states of the metadata, %d steps", worlds, len(s.states), steps)
@@ -81,6 +88,7 @@ func TestSearchCatchesMutants(t *testing.T) {
 		bug   mutant
 		grace bool
 		early bool
+		short bool
 	}{
 		{name: "erased without the lock", start: startCondemned, steps: 5, bug: mutant{noLock: true}},
 		{name: "erased while a ring makes it an owner again", start: startBack, steps: 7, bug: mutant{noLock: true}},
@@ -91,12 +99,13 @@ func TestSearchCatchesMutants(t *testing.T) {
 		{name: "early records dropped, the floor not raised", start: startEarly, steps: 5, bug: mutant{noAge: true, noOrphans: true, noFloor: true}, early: true},
 		{name: "committed with old receipts", start: startOrphan, steps: 5, bug: mutant{noAge: true}},
 		{name: "condemned records dropped, the floor not raised", start: startForgotten, steps: 3, bug: mutant{noAge: true, noOrphans: true, noFloor: true}},
+		{name: "receipts for a copy that was erased early", start: startRelieved, steps: 4, bug: mutant{noFence: true}, short: true},
 		{name: "receipts of before a longer grace", start: startOrphan, steps: 5, bug: mutant{noChange: true}, grace: true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			s := newSearch(t, c.bug)
-			s.grace, s.early = c.grace, c.early
+			s.grace, s.early, s.short = c.grace, c.early, c.short
 			bad, worlds := explore(s.start(c.start...), c.steps, s.step, s.broken)
 			if bad == nil {
 				t.Fatalf("not found in %d worlds", worlds)

@@ -75,6 +75,7 @@ type mutant struct {
 	noFloor    bool // records are dropped and the floor does not rise
 	noCatchUp  bool // a node erases by its state from before a crash
 	noChange   bool // receipts from before a change of the grace still count
+	noFence    bool // receipts from before a node gave up its copy count when it is an owner again
 }
 
 type search struct {
@@ -88,6 +89,7 @@ type search struct {
 	rings  [2][]storage.NodeID
 	grace  bool // also try to raise the grace
 	early  bool // also try CondemnEarly, at Level5
+	short  bool // all nodes are short of space, at Level8, and no receipt expires with age
 }
 
 func newSearch(t *testing.T, bug mutant) *search {
@@ -131,7 +133,22 @@ func (s *search) blank() *searchState {
 			t.raiseLevel(Header{}, RaiseLevel{Level: Level5, Members: searchIDs[:]})
 		})
 	}
+	if s.short {
+		st = s.must(st, "level", func(t *tx) {
+			t.newest = Level8
+			t.raiseLevel(Header{}, RaiseLevel{Level: Level8, Members: searchIDs[:]})
+		})
+		return s.must(st, "grace", s.setGrace(3600))
+	}
 	return s.must(st, "grace", s.setGrace(searchGrace))
+}
+
+// tickSeconds returns how much time passes in one step.
+func (s *search) tickSeconds() int64 {
+	if s.short {
+		return fenceLagMillis / 1000
+	}
+	return 1
 }
 
 func (s *search) setGrace(seconds int64) func(*tx) {
@@ -167,9 +184,9 @@ func (s *search) apply(st *searchState, name string, later int64, run func(*tx))
 		st.next[name] = nil
 		return nil
 	}
-	if x.cacheChanged && s.bug.noChange {
+	if x.cacheChanged && (s.bug.noChange || s.bug.noFence) {
 		c := *x.cache
-		c.graceSince = 0
+		c.receiptsSince = 0
 		x.cache = &c
 	}
 	next := s.intern(x)
@@ -280,6 +297,7 @@ func (s *search) fate(w searchWorld, n, c int) storage.Fate {
 		info.Time = 1 << 40
 	}
 	st := s.state(w.nodes[n].at).stands[n][c]
+	st.ShortOfSpace = s.short
 	fate := st.Fate(info)
 	if fate == storage.FateMoved {
 		for _, witness := range st.Witnesses {
@@ -387,7 +405,7 @@ func (s *search) condemnEarly(c int) func(*tx) {
 
 // stepCluster tries the steps that are not about one CID.
 func (s *search) stepCluster(w searchWorld, try func(what string, next searchWorld, ok bool)) {
-	next, ok := s.propose(w, "tick", 1, func(*tx) {})
+	next, ok := s.propose(w, "tick", s.tickSeconds(), func(*tx) {})
 	try("tick", next, ok)
 	next, ok = s.propose(w, "drop condemned", 0, func(t *tx) {
 		res := t.dropCondemned(Header{}, DropCondemned{Limit: 10})

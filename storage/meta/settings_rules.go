@@ -250,7 +250,7 @@ func (t *tx) setSettings(_ Header, c SetSettings) Settings {
 	}
 	table.AbortOnError(checkSettings(&s))
 	if s.DeletionGraceSeconds != t.cache.settings.DeletionGraceSeconds {
-		table.Put(t, singletonKey(singleGraceSince), t.now.Running)
+		table.Put(t, singletonKey(singleReceiptsSince), t.now.Running)
 	}
 	if t.cache.whole { // a new cluster's first settings are not logged as a change
 		t.logSettingsChange(&t.cache.settings, &s)

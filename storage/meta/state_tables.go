@@ -129,7 +129,7 @@ const (
 	singleUnpaid     = "anonymous-used" // stored bytes of all content that was uploaded without an account
 	singleAnonymous  = "anonymous"      // Usage of all anonymous content since the feature level Level2
 
-	singleGraceSince = "grace-since" // running time when the deletion grace last changed
+	singleReceiptsSince = "grace-since" // running time; a change of the grace period or a new ring has expired all earlier receipts
 
 	singleCoding     = "coding"      // codingRecord
 	singleMasterKeys = "master-keys" // []MasterKey
