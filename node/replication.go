@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"ringbin/cluster/peer"
+	"ringbin/node/health"
 	"ringbin/node/internal/coder"
 	"ringbin/node/internal/consensus"
 	"ringbin/node/internal/localview"
@@ -25,7 +26,7 @@ func (n *Node) buildReplication() {
 	n.replicas = replica.New(replica.Options{
 		Owner: n.owner, Peers: n.peers, Placement: n.view.Placement(), Logger: n.logger,
 		Catalogue: n.listLiveCIDs, Form: n.fsm.Form, RingChanges: rebalancing{n.view, n.state}, BytesPerSecond: n.cfg.RebalanceRate,
-		Standings: n.erasureStandings, CatchUp: n.reads.CatchUp, CollectEvery: n.cfg.CollectEvery,
+		Standings: n.erasureStandings, Conditions: n.erasureConditions, CatchUp: n.reads.CatchUp, CollectEvery: n.cfg.CollectEvery,
 		ScrubEvery: n.cfg.ScrubEvery, ScrubHours: hours, RebuildKeep: n.cfg.RebuildKeep,
 	})
 	n.replicasNow.Store(n.replicas)
@@ -156,6 +157,18 @@ func (n *Node) erasureStandings(cids []storage.CID) ([]storage.Standing, error) 
 		return nil, storage.E("node.erasureStandings", storage.KindUnavailable, propose.ErrDiverged)
 	}
 	return n.fsm.Standings(n.view.SelfID(), cids)
+}
+
+// erasureConditions returns the facts by which garbage collection schedules the erasure of leftovers.
+func (n *Node) erasureConditions() replica.Conditions {
+	_, next := n.fsm.Ring()
+	return replica.Conditions{
+		Now:          n.fsm.Times().Running,
+		Grace:        n.fsm.Settings().DeletionGraceSeconds * 1000,
+		RingChanged:  n.fsm.RingChangedAt(),
+		Rebalancing:  next != nil,
+		ShortOfSpace: health.IsShortOfSpace(n.monitor.LastStatuses()[n.view.SelfID()]),
+	}
 }
 
 // newCoder returns the node's coder. It asks the monitor for statuses only once it runs.

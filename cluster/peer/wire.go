@@ -275,7 +275,8 @@ type Status struct {
 	ShardsLacking int64 `cbor:"111,keyasint,omitempty"` // the most shards of one content that it lacks, apart from those on drives that are out of service
 	SharedShards  int64 `cbor:"112,keyasint,omitempty"` // shards that share a drive with a sibling; 0 unless it has several drives
 
-	Coder CoderStatus `cbor:"113,keyasint,omitzero"`
+	Coder     CoderStatus `cbor:"113,keyasint,omitzero"`
+	Leftovers Leftovers   `cbor:"114,keyasint,omitzero"`
 
 	SecretPlace SecretPlace   `cbor:"120,keyasint,omitempty"`
 	Secrets     SecretsStatus `cbor:"121,keyasint,omitzero"`
@@ -331,6 +332,13 @@ type CoderStatus struct {
 	RecentBytes    int64  `cbor:"4,keyasint,omitempty"`
 	Obstacle       string `cbor:"5,keyasint,omitempty"` // why due content is not being converted
 	StalledMillis  int64  `cbor:"6,keyasint,omitempty"` // for how long obstacles have prevented any conversion
+}
+
+// Leftovers are the replicas and shards that remain on a node after a rebalance or a conversion.
+type Leftovers struct {
+	Blobs      int64 `cbor:"1,keyasint,omitempty"`
+	Bytes      int64 `cbor:"2,keyasint,omitempty"`
+	WaitMillis int64 `cbor:"3,keyasint,omitempty"` // until the last of their grace periods is over
 }
 
 // optional is a result that may be missing.

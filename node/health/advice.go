@@ -61,7 +61,8 @@ const AdviceQuorumLost = "Only if the quorum is permanently lost, stop a survivo
 const adviceFreeSpace = adviceMoreSpace + " " + adviceDeletedContent
 
 const (
-	adviceMoreSpace      = "Free space on the volume, enlarge it, or add drives; more nodes help only once there are more nodes than replicas."
+	adviceMoreSpace = "Free space on the volume, enlarge it, or add drives. If every replica already has its own node, you can also add a node: " +
+		"a node that is short of space erases each replica as soon as it has moved."
 	adviceDeletedContent = "A node keeps 5% of its data directory's volume free, and at least 2 GiB, unless you set --free-floor-bytes. Do not delete ringbin's files. " +
 		"Deleted content keeps its space for deletion_grace_seconds (24 hours by default). To erase it now, run \"ringbin settings set deletion_grace_seconds=60\", " +
 		"and restore the old value when the space is free. That also limits undo to one minute, so the command first shows the deletions, overwrites and takedowns that can no longer be undone, and asks."

@@ -32,7 +32,7 @@ func (c Coding) Demands(planned *storage.Ring) (demands []Demand) {
 	for _, n := range planned.Nodes {
 		st := c.Statuses[n.ID]
 		space := st.ContentSpace(st.FloorBytes)
-		// What a node gives up is erased only a grace period later, so it frees no room.
+		// What a node gives up is erased only after the move, so it frees no room for it.
 		shards, partitions := max(planned.CountShards(n.ID)-c.Ring.CountShards(n.ID), 0), max(planned.CountPartitions(n.ID)-c.Ring.CountPartitions(n.ID), 0)
 		need := c.BytesOfShards(shards) + int64(perPartition*float64(partitions))
 		if !c.Ring.Stores(n.ID) {

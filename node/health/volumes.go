@@ -59,6 +59,15 @@ func isDataDirLow(st peer.Status, floor int64) bool {
 	return floor > 0 && st.TotalBytes > 0 && st.FreeBytes < floor
 }
 
+// IsShortOfSpace reports whether a member erases its leftovers without waiting for the grace period. It does so if a
+// reason about space names it, or if they take more space than it has left for uploads, which may be too little for
+// a large one.
+func IsShortOfSpace(st peer.Status) bool {
+	space := st.ContentSpace(st.FloorBytes)
+	isCrowded := space.Total > 0 && st.Leftovers.Bytes > space.Free-space.Floor
+	return isCrowded || st.BallastOut || IsDiskLow(st, st.FloorBytes) || IsDiskFilling(st, st.FloorBytes)
+}
+
 // NameVolumes adds the affected volumes to the reasons about space, and their figures to the texts.
 func NameVolumes(reasons []Reason, statuses map[storage.NodeID]peer.Status) {
 	name := func(st peer.Status) string { return cmp.Or(st.Name, string(st.ID)) }
@@ -82,6 +91,11 @@ func NameVolumes(reasons []Reason, statuses map[storage.NodeID]peer.Status) {
 			if lack.drives {
 				free, floor := sumDriveSpace(st)
 				addVolume(r, Volume{name(st), volumeDrives}, free, floor)
+			}
+
+			isNamed := lack != lackOfSpace{} && len(r.Volumes) <= namedMax
+			if isNamed && st.Leftovers.Blobs > 0 {
+				r.Text += fmt.Sprintf("; it erases %s of leftovers as soon as all owners confirm their copies", formatBytes(st.Leftovers.Bytes))
 			}
 		}
 	}

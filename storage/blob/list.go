@@ -63,6 +63,9 @@ func (s *Store) forEachBlobAt(ctx context.Context, sizeMin int64, include func(p
 	}
 }
 
+// BeforeLargeBlobs returns the name after which a listing has only the blobs with files of their own, and shards.
+func (s *Store) BeforeLargeBlobs() *storage.CID { return beforeSize(s.lay.smallMax) }
+
 // beforeSize returns a name that sorts after every smaller blob, and before every other.
 func beforeSize(size int64) *storage.CID {
 	key := append(binary.BigEndian.AppendUint64(nil, uint64(size-1)), bytes.Repeat([]byte{0xff}, sha512.Size)...)

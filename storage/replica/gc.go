@@ -23,6 +23,7 @@ const (
 	erasersMax      = 4               // copies that are checked concurrently, so that they share fsyncs
 	erasesPerSecond = 2000            // a limit, so that requests of users go first
 	asksPerSecond   = 500             // requests to owners about copies that have moved
+	hurryFactor     = 8               // multiplies erasersMax and asksPerSecond on a node that is short of space
 	erasuresAll     = 1 << 20         // units of collector.running
 
 	reclaimEvery       = 5 * time.Second
@@ -43,10 +44,11 @@ type collector struct {
 	// erased because of stale metadata after this node has reported having it for a ring change.
 	running *semaphore.Weighted
 
-	kick      chan struct{}      // a full collection is requested
-	soon      chan time.Duration // a full collection is requested within this time
+	kick      chan struct{} // a full collection is requested
 	condemned queue
 	listing   listingTime
+	leftovers leftoverCount
+	silent    silentWitnesses
 
 	erases, asks *rate.Limiter
 	blobs, bytes [storage.FateMoved + 1]atomic.Int64
@@ -54,7 +56,7 @@ type collector struct {
 
 func newCollector() *collector {
 	return &collector{
-		kick: make(chan struct{}, 1), soon: make(chan time.Duration, 1), condemned: newQueue(0), running: semaphore.NewWeighted(erasuresAll),
+		kick: make(chan struct{}, 1), condemned: newQueue(0), running: semaphore.NewWeighted(erasuresAll),
 		erases: rate.NewLimiter(erasesPerSecond, erasesPerSecond), asks: rate.NewLimiter(asksPerSecond, asksPerSecond),
 	}
 }
@@ -100,8 +102,8 @@ func (r *Replicator) AwaitErasures() {
 }
 
 // RunGarbageCollection garbage-collects the copies that this node no longer needs, until ctx ends. It checks all copies
-// soon after the start, after ScheduleCollect, and routinely (see routinePauseFactor). In between, it checks only the blobs
-// that were passed to [Replicator.OnCondemn].
+// soon after the start, after ScheduleCollect, when the [Conditions] call for it, and routinely (see routinePauseFactor).
+// In between, it checks only the blobs that were passed to [Replicator.OnCondemn].
 //
 // RunGarbageCollection must not run before this node has applied everything that was committed when it
 // started. Before a crash, the node may have reported that it has all copies for a new ring. Its
@@ -112,23 +114,29 @@ func (r *Replicator) RunGarbageCollection(ctx context.Context) {
 	defer wg.Wait()
 	wg.Go(func() { r.collector.condemned.run(ctx, r.eraseCondemnedBlobs) })
 	wg.Go(func() { r.reclaimSpace(ctx) })
-	listing, ended := &r.collector.listing, time.Now()
-	for next := ended.Add(min(collectFirst, every)); ; {
+
+	poll := time.NewTicker(conditionsEvery)
+	defer poll.Stop()
+	listing := &r.collector.listing
+	last := collection{ended: time.Now()}
+	for next := last.ended.Add(min(collectFirst, every)); ; {
 		select {
 		case <-ctx.Done():
 			return
-		case within := <-r.collector.soon:
-			next = earlier(next, time.Now().Add(listing.pause(pendingPauseFactor, within)))
+		case <-poll.C:
+			if pause, isNeeded := last.pauseFor(r.conditions(), r.Leftovers(), listing); isNeeded {
+				next = earlier(next, last.ended.Add(pause))
+			}
 		case <-r.collector.kick:
-			next = earlier(next, ended.Add(listing.pause(urgentPauseFactor, 0)))
+			next = earlier(next, last.ended.Add(listing.pause(urgentPauseFactor, 0)))
 		case <-time.After(time.Until(next)):
 			drain(r.collector.kick)
-			err := r.CollectGarbage(ctx)
-			ended = time.Now()
-			next = ended.Add(r.collectionPause())
+			var err error
+			last, err = r.collectAfter(ctx, last)
+			next = last.ended.Add(r.collectionPause())
 			if err != nil && ctx.Err() == nil {
 				r.o.Logger.Warn("garbage collection failed", "err", err)
-				next = ended.Add(listing.pause(pendingPauseFactor, every))
+				next = last.ended.Add(listing.pause(pendingPauseFactor, every))
 			}
 		}
 	}
@@ -149,40 +157,28 @@ func earlier(a, b time.Time) time.Time {
 	return a
 }
 
-// revisitIfReplaced makes a collection look in time at a blob that another form or another owner has replaced. The
-// routine one could keep it for much longer than the grace period. It does not block.
-func (c *collector) revisitIfReplaced(s storage.Standing) {
-	if s.Replaced || s.Referenced && !s.Owned {
-		c.collectWithin(time.Duration(s.Grace) * time.Millisecond / 2)
-	}
-}
-
-func (c *collector) collectWithin(d time.Duration) {
-	select {
-	case c.soon <- d:
-	default: // a request is pending
-	}
-}
-
-// OnNewRing must be called when the current ring has a new version, with the deletion grace period. It schedules a
-// check of this node's copies, and the erasure of those that it has given up. It does not block.
-func (r *Replicator) OnNewRing(grace time.Duration) {
-	r.ScheduleReconcile()
-	r.collector.collectWithin(grace)
-}
-
 // eraseCondemnedBlobs handles a batch of CIDs that a Condemn command has marked for erasure. It erases
 // this node's copies, unless the metadata shows that they are still needed.
 func (r *Replicator) eraseCondemnedBlobs(ctx context.Context, batch []queued) {
 	var g errgroup.Group
 	g.SetLimit(erasersMax)
 	for _, c := range batch {
-		g.Go(func() error { return r.eraseIfUnneeded(ctx, c.cid) })
+		g.Go(func() error { return r.eraseCondemnedBlob(ctx, c.cid) })
 	}
 	if err := g.Wait(); err != nil && ctx.Err() == nil {
 		r.o.Logger.Warn("condemned replicas not erased yet", "err", err)
 		r.ScheduleCollect()
 	}
+}
+
+// eraseCondemnedBlob also gets the blobs of a form that was just replaced. Those stay, as leftovers.
+func (r *Replicator) eraseCondemnedBlob(ctx context.Context, cid storage.CID) error {
+	return r.withStanding(cid, func(held storage.BlobInfo, s storage.Standing) error {
+		if s.IsLeftover() {
+			r.collector.leftovers.addNew(held, s)
+		}
+		return r.eraseIfUnneeded(ctx, held, s)
+	})
 }
 
 // reclaimSpace frees the space of erased small blobs until ctx ends. It polls, because the volume can fill up without
@@ -212,28 +208,54 @@ func (r *Replicator) reclaimSpace(ctx context.Context) {
 
 // CollectGarbage compares all copies on this node with the metadata, and erases those that are not needed.
 // It reads the list of copies in pages. If it fails to check or erase copies of one page, it
-// continues with the next page, and returns the first error at the end. It stops at once if the
+// continues with the next page, and returns the first error at the end. It gives up if the
 // store can't list its copies.
 func (r *Replicator) CollectGarbage(ctx context.Context) error {
-	var errs []error
+	_, err := r.collectAfter(ctx, collection{})
+	return err
+}
+
+// collectAfter is CollectGarbage for the collection that follows `last`.
+func (r *Replicator) collectAfter(ctx context.Context, last collection) (collection, error) {
+	now := r.conditions()
+	c := collection{Conditions: now, began: time.Now(), hurried: last.mustHurry(now)}
+	before := r.ErasedTotals(storage.FateMoved)
 	r.collector.listing.reset()
-	for after := (*storage.CID)(nil); ctx.Err() == nil; {
+	r.collector.leftovers.begin(before)
+	r.collector.asks.SetLimit(rate.Limit(asksPerSecond * c.pace()))
+	defer r.collector.asks.SetLimit(asksPerSecond)
+
+	// Large blobs come first, because their erasure frees the most space, and frees it immediately.
+	border := r.o.Owner.store.BeforeLargeBlobs()
+	err := errors.Join(r.collectRange(ctx, c, border, nil), r.collectRange(ctx, c, nil, border), ctx.Err())
+
+	r.collector.leftovers.finish()
+	c.ended = time.Now()
+	c.futile = r.ErasedTotals(storage.FateMoved) == before
+	return c, err
+}
+
+// collectRange collects the copies after one CID, up to and including another. A nil CID is no limit.
+func (r *Replicator) collectRange(ctx context.Context, c collection, after, until *storage.CID) error {
+	var failure error
+	for ctx.Err() == nil {
 		page, err := r.collector.listing.listPageTimed(r.o.Owner.store, after)
 		if err != nil {
-			return errors.Join(append(errs, err)...)
+			return errors.Join(failure, err)
 		}
-		if err := r.garbageCollectPage(ctx, page); err != nil && len(errs) == 0 {
-			errs = append(errs, err)
-		}
+		page = slices.DeleteFunc(page, func(b storage.BlobInfo) bool { return until != nil && b.CID.Compare(*until) > 0 })
+
+		err = r.garbageCollectPage(ctx, c, page)
+		failure = cmp.Or(failure, err)
 		if len(page) < pageSize {
 			break
 		}
 		after = &page[len(page)-1].CID
 	}
-	return errors.Join(append(errs, ctx.Err())...)
+	return failure
 }
 
-func (r *Replicator) garbageCollectPage(ctx context.Context, page []storage.BlobInfo) error {
+func (r *Replicator) garbageCollectPage(ctx context.Context, c collection, page []storage.BlobInfo) error {
 	cids := make([]storage.CID, len(page))
 	for i := range page {
 		cids[i] = page[i].CID
@@ -244,12 +266,20 @@ func (r *Replicator) garbageCollectPage(ctx context.Context, page []storage.Blob
 	if err != nil {
 		return err
 	}
+
+	erase := func(held storage.BlobInfo, s storage.Standing) error {
+		s.ShortOfSpace = c.hurried
+		return r.eraseIfUnneeded(ctx, held, s)
+	}
 	var g errgroup.Group
-	g.SetLimit(erasersMax)
-	for i := range page {
-		r.collector.revisitIfReplaced(standings[i])
-		if standings[i].Fate(page[i]) != storage.FateKeep {
-			g.Go(func() error { return r.eraseIfUnneeded(ctx, page[i].CID) })
+	g.SetLimit(erasersMax * c.pace())
+	for i, s := range standings {
+		if s.IsLeftover() {
+			r.collector.leftovers.addFound(page[i], s)
+		}
+		s.ShortOfSpace = c.hurried
+		if s.Fate(page[i]) != storage.FateKeep {
+			g.Go(func() error { return r.withStanding(page[i].CID, erase) })
 		}
 	}
 	return g.Wait()
@@ -264,17 +294,22 @@ func (r *Replicator) erasureStanding(cid storage.CID) (storage.Standing, error) 
 	return s[0], nil
 }
 
-// eraseIfUnneeded erases a copy if it is not needed according to the metadata.
-func (r *Replicator) eraseIfUnneeded(ctx context.Context, cid storage.CID) error {
+// withStanding calls `use` with this node's copy of a CID and its current standing, if there is a copy.
+func (r *Replicator) withStanding(cid storage.CID, use func(storage.BlobInfo, storage.Standing) error) error {
 	held, ok, err := r.o.Owner.store.Stat(cid)
 	if err != nil || !ok {
 		return err
 	}
-	before, err := r.erasureStanding(cid)
+	s, err := r.erasureStanding(cid)
 	if err != nil {
 		return err
 	}
-	r.collector.revisitIfReplaced(before)
+	return use(held, s)
+}
+
+// eraseIfUnneeded erases a copy if it is not needed according to its standing, both before and under its lock.
+func (r *Replicator) eraseIfUnneeded(ctx context.Context, held storage.BlobInfo, before storage.Standing) error {
+	cid := held.CID
 	fate := before.Fate(held)
 	var asked testimony
 	if fate == storage.FateMoved {
@@ -296,6 +331,7 @@ func (r *Replicator) eraseIfUnneeded(ctx context.Context, cid storage.CID) error
 		if err != nil {
 			return false, err
 		}
+		now.ShortOfSpace = before.ShortOfSpace
 		fate = now.Fate(held)
 		if !asked.stillPermits(fate, now) {
 			return false, nil

@@ -26,6 +26,8 @@ type Options struct {
 	// The caller passes sorted CIDs, and the result has the same order. Standings may be nil if
 	// neither RunGarbageCollection nor CollectGarbage is called.
 	Standings func(cids []storage.CID) ([]storage.Standing, error)
+	// Conditions is polled by RunGarbageCollection. If it is nil, leftovers wait for the routine collection.
+	Conditions func() Conditions
 	// CatchUp returns once this node has applied every metadata change that any peer had applied
 	// before the call. If CatchUp is nil, the Replicator assumes that the metadata is current.
 	CatchUp      func(ctx context.Context) error

@@ -90,6 +90,11 @@ func TestMayGiveUp(t *testing.T) {
 	if c.r.mayGiveUp(t.Context(), storage.Standing{}) {
 		t.Error("permitted without witnesses")
 	}
+
+	c.script("n2", answer{readErr: errBroke})
+	if c.r.mayGiveUp(t.Context(), movedTo(storage.SumCID(content(1, 100)), "n2")) {
+		t.Error("permitted although the only other copy is unreadable")
+	}
 }
 
 // addDrive restarts this node with a drive, and returns a handle for it. The drive is not scanned yet.
@@ -203,7 +208,7 @@ func TestErasureDecidesUnderTheLock(t *testing.T) {
 			return []storage.Standing{{Now: testNow, Grace: testGrace, Unclaimed: testUnclaimed}}, tt.errs[looks-1]
 		}
 
-		err := c.r.eraseIfUnneeded(t.Context(), cid)
+		err := c.r.eraseCondemnedBlob(t.Context(), cid)
 		if erased := len(c.holders(cid)) == 0; erased != tt.erased {
 			t.Errorf("%s: erased: %t, %v", tt.name, erased, err)
 		}

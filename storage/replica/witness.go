@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"io"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 // Limits and times of asking witnesses; see [storage.Witness].
 const (
 	askTimeout = 5 * time.Second
+	silentFor  = 30 * time.Second // after a timeout, further questions to that node would only delay those to the others
 	// A check may take checkTimeout, plus checkSlowness times as long as reading the blob at the rate limit, or at
 	// checkRateMax. It waits for those that other nodes have asked for.
 	checkTimeout  = 30 * time.Second
@@ -34,23 +36,54 @@ func (r *Replicator) areWitnessesGood(ctx context.Context, witnesses []storage.W
 
 // isStored asks a node, which may be this one, whether it has a blob.
 func (r *Replicator) isStored(ctx context.Context, w storage.Witness) bool {
-	stat := func() (storage.BlobInfo, bool, error) { return r.o.Owner.store.CheckCopy(w.CID) }
-	if w.Node != r.o.Owner.id {
-		ctx, cancel := context.WithTimeout(ctx, askTimeout)
-		defer cancel()
-		stat = func() (storage.BlobInfo, bool, error) { return r.o.Peers.StatBlob(ctx, w.Node, w.CID) }
+	if w.Node == r.o.Owner.id {
+		copied, held, err := r.o.Owner.store.CheckCopy(w.CID)
+		return err == nil && held && !copied.Corrupt
 	}
-	copied, held, err := stat()
+	if r.collector.silent.has(w.Node) {
+		return false
+	}
+
+	asking, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	copied, held, err := r.o.Peers.StatBlob(asking, w.Node, w.CID)
+	if asking.Err() != nil && ctx.Err() == nil {
+		r.collector.silent.add(w.Node)
+	}
 	return err == nil && held && !copied.Corrupt
 }
 
+// silentWitnesses are the nodes that have let a question time out within silentFor.
+type silentWitnesses struct {
+	mu    sync.Mutex // protects since
+	since map[storage.NodeID]time.Time
+}
+
+func (s *silentWitnesses) add(id storage.NodeID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.since == nil {
+		s.since = map[storage.NodeID]time.Time{}
+	}
+	s.since[id] = time.Now()
+}
+
+func (s *silentWitnesses) has(id storage.NodeID) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	since, wasSilent := s.since[id]
+	return wasSilent && time.Since(since) < silentFor
+}
+
 // mayGiveUp reports whether the witnesses allow erasing a blob of referenced content. Before a whole form goes, each
-// of them also reads its blob, because the new form has not been read since it was written, a grace period ago.
+// of them also reads its blob, because the new form has not been read since it was written. So does a sole witness,
+// which nothing could repair.
 func (r *Replicator) mayGiveUp(ctx context.Context, s storage.Standing) bool {
 	if !r.areWitnessesGood(ctx, s.Witnesses) {
 		return false
 	}
-	for i := 0; s.Replaced && i < len(s.Witnesses); i++ {
+	mustRead := s.Replaced || len(s.Witnesses) == 1
+	for i := 0; mustRead && i < len(s.Witnesses); i++ {
 		if !r.isIntact(ctx, s.Witnesses[i]) {
 			return false
 		}

@@ -448,7 +448,7 @@ func (ms *Member) notifyRingChange() {
 	cur, next := ms.view.FSM.Ring()
 	if cur != nil && ms.reconciledRing.Load() != cur.Version {
 		ms.reconciledRing.Store(cur.Version)
-		ms.replicas.OnNewRing(time.Duration(ms.view.FSM.Settings().DeletionGraceSeconds) * time.Second)
+		ms.replicas.ScheduleReconcile()
 	}
 	if next != nil && ms.notifiedNextRing.Load() != next.Version {
 		ms.notifiedNextRing.Store(next.Version)

@@ -190,11 +190,21 @@ func (sr *Reporter) Status() peer.Status {
 	st.NoContent = sr.membership.Capacity() == 0
 	st.FloorBytes = sr.store.FloorBytes()
 	st.Coder = ReportCoder(sr.coderStatus())
+	st.Leftovers = sr.reportLeftovers()
 	st.SecretPlace = sr.keys.SecretPlace()
 	st.Secrets = sr.keys.SecretsStatus()
 	st.Followers = sr.followerReports.list()
 	st.Mail = peer.MailStatus{CanSend: sr.canSendDigests(), Failing: sr.digestsFail()}
 	return st
+}
+
+func (sr *Reporter) reportLeftovers() peer.Leftovers {
+	left := sr.replicas.Leftovers()
+	if left.Blobs == 0 {
+		return peer.Leftovers{}
+	}
+	due := left.Since + sr.view.FSM.Settings().DeletionGraceSeconds*1000
+	return peer.Leftovers{Blobs: left.Blobs, Bytes: left.Bytes, WaitMillis: max(due-sr.clock.MonotonicMillis(), 0)}
 }
 
 // ReportCoder converts the coder's status to the form that peers exchange.
