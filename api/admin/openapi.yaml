@@ -3665,6 +3665,7 @@ components:
         shard_bytes: {type: integer, format: int64, minimum: 0, description: "The part of bytes that is shards"}
         removal_cost: {type: string, description: "For a member with shards: what its removal does to coded content"}
         upload_outage: {type: string, description: "A warning if draining or removing the member would stop uploads, because others are down"}
+        leftovers: {$ref: '#/components/schemas/Leftovers'}
         missing_copies: {type: integer, format: int64, minimum: 0}
         corrupt_copies: {type: integer, format: int64, minimum: 0}
         lost_blobs: {type: integer, format: int64, minimum: 0, description: "Blobs without any good replica, counted by their first owner"}
@@ -3682,6 +3683,15 @@ components:
         certificate_ends: {type: string, format: date-time, description: "When the public port's certificate expires, if it has one"}
         backup_read: {type: string, format: date-time, description: "When a backup last read all metadata through the member, since it started"}
         replace: {type: string, description: "For an unreachable member: the command that starts a replacement; DIR and FILE stand for its data directory and secret file"}
+    Leftovers:
+      type: object
+      description: "The replicas and shards that remain on a member after a rebalance or a conversion"
+      required: [blobs, bytes]
+      additionalProperties: false
+      properties:
+        blobs: {type: integer, format: int64, minimum: 1}
+        bytes: {type: integer, format: int64, minimum: 1}
+        kept_until: {type: string, format: date-time, description: "When their grace period is over. If absent, the member erases each as soon as all owners confirm their copies"}
     Cluster:
       type: object
       required: [cluster_id, node, leader, term, applied_index, ring_version, next_ring_version, r, w, level, newest_level, behind, move, nodes]

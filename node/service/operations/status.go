@@ -102,6 +102,8 @@ type MemberStatus struct {
 	RemovalCost string `json:"removal_cost,omitempty"`
 	// UploadOutage is a warning if draining or removing the member would stop uploads, because others are down.
 	UploadOutage string `json:"upload_outage,omitempty"`
+	// Leftovers is nil if the member has none, or does not answer.
+	Leftovers *LeftoverStatus `json:"leftovers,omitempty"`
 }
 
 // RebalanceStatus is the progress of a ring change.
@@ -248,6 +250,7 @@ func (m *MemberStatus) setReported(st peer.Status) {
 	m.Bytes = st.BlobBytes
 	m.ShardBytes = st.ShardBytes
 	m.setSpace(st)
+	m.Leftovers = describeLeftovers(st)
 
 	m.RebalanceBlobs = st.RebalanceBlobs
 	m.RebalanceBytes = st.RebalanceBytes

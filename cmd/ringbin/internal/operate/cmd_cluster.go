@@ -96,6 +96,7 @@ func printStatus(w io.Writer, s operations.ClusterStatus) {
 
 	printMembers(w, s)
 	printCapacity(w, s)
+	printLeftovers(w, s.Nodes)
 	if s.Stored != nil {
 		printStored(w, *s.Stored)
 	}
@@ -189,6 +190,23 @@ func printCapacity(w io.Writer, s operations.ClusterStatus) {
 			const form = "  its data directory fills before its drives: %s of %s are free on that volume\n"
 			_, _ = fmt.Fprintf(w, form, humanize.IBytes(uint64(n.DataFreeBytes)), humanize.IBytes(uint64(n.DataTotalBytes)))
 		}
+	}
+}
+
+// printLeftovers prints what the members still store of the content that has moved or was converted, and for how long.
+func printLeftovers(w io.Writer, members []operations.MemberStatus) {
+	for _, m := range members {
+		left := m.Leftovers
+		if left == nil {
+			continue
+		}
+
+		when := "erased as soon as all owners confirm their copies"
+		if left.KeptUntil != nil {
+			when = "kept until " + left.KeptUntil.Format(time.RFC3339) + " unless space runs short"
+		}
+		size := humanize.IBytes(uint64(left.Bytes))
+		_, _ = fmt.Fprintf(w, "leftovers on %s: %s in %s, %s\n", m.Name, size, english.Plural(int(left.Blobs), "blob", ""), when)
 	}
 }
 

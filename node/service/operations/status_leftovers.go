@@ -1,0 +1,30 @@
+package operations
+
+import (
+	"time"
+
+	"ringbin/cluster/peer"
+	"ringbin/node/health"
+)
+
+// LeftoverStatus counts the replicas and shards that remain on a member after a rebalance or a conversion.
+type LeftoverStatus struct {
+	Blobs int64 `json:"blobs"`
+	Bytes int64 `json:"bytes"`
+	// KeptUntil is when the last of their grace periods is over. If it is nil, the member erases each as soon as all
+	// owners confirm their copies.
+	KeptUntil *time.Time `json:"kept_until,omitempty"`
+}
+
+func describeLeftovers(st peer.Status) *LeftoverStatus {
+	if st.Leftovers.Blobs == 0 {
+		return nil
+	}
+
+	left := &LeftoverStatus{Blobs: st.Leftovers.Blobs, Bytes: st.Leftovers.Bytes}
+	if st.Leftovers.WaitMillis > 0 && !health.IsShortOfSpace(st) {
+		until := time.UnixMilli(st.Clock + st.Leftovers.WaitMillis).UTC().Truncate(time.Second)
+		left.KeptUntil = &until
+	}
+	return left
+}
