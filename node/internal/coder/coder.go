@@ -272,7 +272,7 @@ func (p *pass) convert(ctx context.Context, j job, room grant) error {
 		return err
 	}
 
-	p.round.spend(room, p.grace())
+	p.round.spend(room)
 	p.update(func(s *Status) {
 		s.Due.add(j.cid, -1)
 		if s.Due.Contents <= 0 || s.Due.Bytes < 0 { // more may have become due since the count

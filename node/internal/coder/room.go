@@ -51,7 +51,7 @@ func contentSpace(st peer.Status) peer.Space { return st.ContentSpace(max(st.Flo
 
 // round is what one coder may still write to each member until its old forms are erased. The zero value is a new round.
 type round struct {
-	ends   time.Time // zero: nothing has been converted in it
+	spent  time.Time // of its last conversion; zero: there has been none
 	shares map[storage.NodeID]share
 }
 
@@ -60,12 +60,15 @@ type share struct {
 	total int64 // the member's total space, which changes with its drives
 }
 
-// available returns how many bytes this coder, one of `coders`, may still write to a member.
-func (r *round) available(id storage.NodeID, st peer.Status, coders int) int64 {
-	if !time.Now().Before(r.ends) {
+// renewIfOver begins a new round once the old forms of the last one are erased, given the present grace period.
+func (r *round) renewIfOver(grace time.Duration) {
+	if time.Since(r.spent) >= grace+grace/4+statusAge { // erasing takes time, too
 		*r = round{}
 	}
+}
 
+// available returns how many bytes this coder, one of `coders`, may still write to a member.
+func (r *round) available(id storage.NodeID, st peer.Status, coders int) int64 {
 	space := contentSpace(st)
 	if s, used := r.shares[id]; used && s.total == space.Total {
 		return min(s.left, (space.Free-space.Floor)/RoundParts/int64(coders)) // uploads may have taken the room
@@ -76,8 +79,8 @@ func (r *round) available(id storage.NodeID, st peer.Status, coders int) int64 {
 // grant is the permission for one job: the members' shares as they are once it is done.
 type grant map[storage.NodeID]share
 
-// spend records a conversion whose old form is erased after the time `grace`.
-func (r *round) spend(g grant, grace time.Duration) {
+// spend records a conversion.
+func (r *round) spend(g grant) {
 	if len(g) == 0 {
 		return
 	}
@@ -86,7 +89,7 @@ func (r *round) spend(g grant, grace time.Duration) {
 		r.shares = grant{}
 	}
 	maps.Copy(r.shares, g)
-	r.ends = time.Now().Add(grace + grace/4 + statusAge) // erasing takes time, too
+	r.spent = time.Now()
 }
 
 // shortage is why a job cannot be done now.
@@ -114,6 +117,7 @@ func (c *Coder) findRoom(j job) (grant, *shortage) {
 		needed[o.ID] += size
 	}
 
+	c.round.renewIfOver(c.grace())
 	statuses := c.o.Statuses()
 	g := grant{}
 	for _, o := range owners {
@@ -125,7 +129,7 @@ func (c *Coder) findRoom(j job) (grant, *shortage) {
 
 		need := needed[o.ID]
 		left := c.round.available(o.ID, st, len(ring.Nodes))
-		isFirst := c.round.ends.IsZero()
+		isFirst := c.round.spent.IsZero()
 		least := max(FloorFactor*space.Floor+need, space.Floor+RoundParts*need)
 
 		switch {

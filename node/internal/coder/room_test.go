@@ -41,14 +41,16 @@ func TestRoundLastsUntilTheOldFormsAreErased(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var r round
+		grace := time.Hour
 		want := func(when string, st peer.Status, bytes int64) {
 			t.Helper()
+			r.renewIfOver(grace)
 			if got := r.available("n", st, 3); got != bytes {
 				t.Errorf("%s: %d bytes, want %d", when, got, bytes)
 			}
 		}
 		want("at first", withDrives(400), 100)
-		r.spend(grant{"n": {left: 40, total: 1000}}, time.Hour)
+		r.spend(grant{"n": {left: 40, total: 1000}})
 		want("with an outdated status", withDrives(400), 40)
 		want("after uploads", withDrives(940), 10)
 		want("with another drive", withDrives(1000, 400), 100)
@@ -56,5 +58,11 @@ func TestRoundLastsUntilTheOldFormsAreErased(t *testing.T) {
 		want("before the erasure", withDrives(400), 40)
 		time.Sleep(time.Hour)
 		want("after it", withDrives(400), 100)
+
+		r.spend(grant{"n": {left: 40, total: 1000}})
+		time.Sleep(2 * time.Minute)
+		want("in the next round", withDrives(400), 40)
+		grace = time.Minute
+		want("with a shorter grace period", withDrives(400), 100)
 	})
 }

@@ -52,6 +52,7 @@ type renewalRetrier struct {
 	nextSearch  time.Time
 	searchAfter string                  // the account at which the search continues
 	turns       map[string]*renewalTurn // by account
+	grace       time.Duration           // from which the turns' rests were computed
 }
 
 // renewalTurn is the position in one account's waiting renewals, so that those that fail do not block the others.
@@ -107,6 +108,7 @@ func (r *renewalRetrier) findAccounts(ctx context.Context) error {
 
 // runRound gives each account one turn, and reports whether any has made progress.
 func (r *renewalRetrier) runRound(ctx context.Context) (progress bool) {
+	r.followGrace()
 	for _, account := range slices.Sorted(maps.Keys(r.turns)) {
 		turn := r.turns[account]
 		switch {
@@ -132,11 +134,23 @@ func (r *renewalRetrier) runRound(ctx context.Context) (progress bool) {
 			continue
 		}
 
-		grace := time.Duration(r.view.FSM.Settings().DeletionGraceSeconds) * time.Second
-		rest := restAfterFutileTurn(time.Since(began), len(r.turns), grace)
+		rest := restAfterFutileTurn(time.Since(began), len(r.turns), r.grace)
 		turn.notBefore = time.Now().Add(max(pause, rest))
 	}
 	return progress
+}
+
+// followGrace ends all rests if the grace period has changed, because they might outlast the new one.
+func (r *renewalRetrier) followGrace() {
+	grace := time.Duration(r.view.FSM.Settings().DeletionGraceSeconds) * time.Second
+	if grace == r.grace {
+		return
+	}
+
+	r.grace = grace
+	for _, turn := range r.turns {
+		turn.notBefore = time.Time{}
+	}
 }
 
 // restAfterFutileTurn paces the turns that renew nothing, which go on for as long as content stays lost. The rest is

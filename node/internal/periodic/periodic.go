@@ -38,6 +38,25 @@ func Sleep(ctx context.Context, d time.Duration) error {
 	return context.Cause(ctx)
 }
 
+// SleepWatching is like Sleep for a duration that depends on a setting. It calls `length` again after each change that
+// `watch` reports, so that a sleep in progress follows the setting. A signal on `early`, which may be nil, also ends it.
+func SleepWatching(ctx context.Context, length func() time.Duration, watch func() (<-chan struct{}, func()), early <-chan struct{}) error {
+	changes, stop := watch()
+	defer stop()
+
+	began := time.Now()
+	for {
+		select {
+		case <-changes:
+			continue
+		case <-ctx.Done():
+		case <-early:
+		case <-time.After(length() - time.Since(began)):
+		}
+		return context.Cause(ctx)
+	}
+}
+
 // pauseFactor keeps a [Pace] at a thousandth of the time. pauseMax applies after work that was stalled.
 const pauseFactor, pauseMax = 1000, 30 * 24 * time.Hour
 

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"ringbin/node/internal/periodic"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
@@ -143,15 +144,9 @@ func (s *Service) ProtectFromCollection(ctx context.Context, cid storage.CID) (s
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		timer := time.NewTicker(time.Duration(s.state.Settings().UnclaimedMillis()) * time.Millisecond / 4)
-		defer timer.Stop()
-		for {
-			select {
-			case <-ctx.Done():
-				return
-			case <-timer.C:
-				s.CollectReceipts(ctx, cid)
-			}
+		every := func() time.Duration { return time.Duration(s.state.Settings().UnclaimedMillis()) * time.Millisecond / 4 }
+		for periodic.SleepWatching(ctx, every, s.state.Applied.Watch, nil) == nil {
+			s.CollectReceipts(ctx, cid)
 		}
 	}()
 	return func() {

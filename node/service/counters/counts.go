@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"ringbin/node/fairshare"
+	"ringbin/node/internal/periodic"
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
@@ -209,14 +210,10 @@ func (c *Counts) Run(ctx context.Context) {
 // waitForFlushTime waits for the configured interval, or until the channel `full` is signalled. It
 // returns false when ctx ends.
 func (c *Counts) waitForFlushTime(ctx context.Context, full <-chan struct{}) bool {
-	every := time.Duration(c.state.Applied.Settings().Paste69.FlushMillis) * time.Millisecond
-	select {
-	case <-ctx.Done():
-		return false
-	case <-full:
-	case <-time.After(max(every, flushShortest)):
+	every := func() time.Duration {
+		return max(time.Duration(c.state.Applied.Settings().Paste69.FlushMillis)*time.Millisecond, flushShortest)
 	}
-	return true
+	return periodic.SleepWatching(ctx, every, c.state.Applied.Watch, full) == nil
 }
 
 // FlushLast writes everything that was counted. Call it when the node stops.
