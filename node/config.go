@@ -86,6 +86,7 @@ type Config struct {
 	CacheBytes     int64           // memory of the blob store for new and often read content; 0: 64 MiB, or less if MemoryBytes is small
 	FreeFloorBytes int64           // with less free space uploads are refused; 0: max(5 %, 2 GiB); <0: off
 	RebalanceRate  int64           // limit in bytes per second of fetches for ring changes and repair; 0: no limit
+	RebalanceDelay time.Duration   // wait for further nodes after one has joined or begun to leave; 0: 10 s
 	BallastBytes   int64           // disk space that the node reserves, and frees when the disk is full; 0: none; <0: min(1 GiB, 1 %)
 	ScrubEvery     time.Duration   // time within which every copy is read and checked; 0: two weeks; <0: never
 	RaftMultiplier int             // factor for Raft's timeouts on slow machines; 0: 1

@@ -483,6 +483,8 @@ func (n *Node) buildBackgroundLoops() {
 		Monitor:  n.monitor,
 		Manager:  n.manager,
 		Uploads:  n.service.Content.Retention(),
+
+		RebalanceDelay: n.cfg.RebalanceDelay,
 	})
 }
 

@@ -36,6 +36,9 @@ const (
 	closeWait    = 30 * time.Second
 )
 
+// rebalanceDelay is shorter than a node's default, because most tests change one member at a time.
+const rebalanceDelay = 100 * time.Millisecond
+
 // Options are the settings of a cluster. The zero value is a plain cluster.
 type Options struct {
 	// Log, when set, receives the nodes' logs. Otherwise the logs go to the file named by the
@@ -208,6 +211,8 @@ func (c *Cluster) nodeConfig(i, founders int) node.Config {
 		Name: name, Secret: c.secret, FreeFloorBytes: -1, CacheBytes: 8 << 20,
 		Logger:  slog.New(slog.NewTextHandler(c.log, &slog.HandlerOptions{Level: slog.LevelDebug})).With("at", name),
 		Version: "test",
+
+		RebalanceDelay: rebalanceDelay,
 	}
 	if c.raftMultiplier > 1 {
 		cfg.RaftMultiplier = c.raftMultiplier

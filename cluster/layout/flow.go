@@ -6,14 +6,17 @@ import (
 	"ringbin/storage"
 )
 
+// moveCost exceeds the number of all moves, so that no preference among them is worth one more.
+const moveCost = 1 << 16
+
 // assignPartitions chooses the nodes that store each partition. It computes a minimum-cost maximum flow in this graph:
 //
 //	source -> partition -> zone of the partition -> node -> sink
 //
-// A copy costs 0 on a node that already has it, and 1 on any other node. So the cheapest flow moves
-// the fewest copies. The search starts with all copies that can stay, and adds the others along the
+// A copy costs 0 on a node that already has it, moveCost on a preferred node, and 1 more on any other. So the cheapest
+// flow moves the fewest copies. The search starts with all copies that can stay, and adds the others along the
 // cheapest paths.
-func assignPartitions(nodes []storage.RingNode, z zones, quota []int, copies int, keep [][]int) [][]int {
+func assignPartitions(nodes []storage.RingNode, z zones, quota []int, copies int, keep, preferred [][]int) [][]int {
 	g := &flow{}
 	source, sink := g.addVertex(), g.addVertex()
 	atNode := make([]int, len(nodes))
@@ -31,9 +34,12 @@ func assignPartitions(nodes []storage.RingNode, z zones, quota []int, copies int
 			atZone := g.addVertex()
 			toZone := g.addEdge(atPart, atZone, z.cap, 0)
 			for _, n := range in {
-				cost := 1
-				if slices.Contains(keep[p], n) {
+				cost := moveCost + 1
+				switch {
+				case slices.Contains(keep[p], n):
 					cost = 0
+				case slices.Contains(preferred[p], n):
+					cost = moveCost
 				}
 				place[p][n] = g.addEdge(atZone, atNode[n], 1, cost)
 				if cost == 0 {

@@ -53,6 +53,13 @@ func CountMoves(a, b *storage.Ring) int {
 // Among all such rings, ComputeRing returns one that moves the fewest copies. The same input always
 // gives the same ring.
 func ComputeRing(cur *storage.Ring, nodes []storage.RingNode, copies int) (storage.Ring, error) {
+	return ComputeRingAfter(cur, nil, nodes, copies)
+}
+
+// ComputeRingAfter is like [ComputeRing] after the change to the ring `abandoned`, which may be nil, was cancelled. Among
+// the rings that move the fewest copies, it returns one that keeps the most of that ring's owners, because they
+// have already fetched some of the content.
+func ComputeRingAfter(cur, abandoned *storage.Ring, nodes []storage.RingNode, copies int) (storage.Ring, error) {
 	const op = "layout.ComputeRing"
 	nodes = slices.Clone(nodes)
 	slices.SortFunc(nodes, func(a, b storage.RingNode) int { return cmp.Compare(a.ID, b.ID) })
@@ -64,7 +71,7 @@ func ComputeRing(cur *storage.Ring, nodes []storage.RingNode, copies int) (stora
 	eligible = scaleCapacities(eligible)
 	z := newZones(eligible, copies)
 	quota := z.quotas(eligible, copies, slices.Repeat([]int{1}, len(eligible)), replicasPerNode(cur, eligible))
-	owners := assignPartitions(eligible, z, quota, copies, keepableOwners(cur, eligible))
+	owners := assignPartitions(eligible, z, quota, copies, keepableOwners(cur, eligible), keepableOwners(abandoned, eligible))
 	ring := storage.Ring{Version: 1, R: copies, W: storage.QuorumFor(copies), Nodes: nodes, Owners: make([][]uint16, storage.Partitions)}
 	if cur != nil {
 		ring.Version = cur.Version + 1

@@ -305,3 +305,25 @@ func TestPlaceFirstOwners(t *testing.T) {
 		}
 	}
 }
+
+// TestRestartedChangeKeepsWhatWasFetched: the first new node gets only partitions that the cancelled ring gave it too.
+func TestRestartedChangeKeepsWhatWasFetched(t *testing.T) {
+	t.Parallel()
+	cur := mustPlace(t, nil, equalNodes(6), 3)
+	abandoned := mustPlace(t, cur, equalNodes(7), 3)
+	nodes := append(equalNodes(7), storage.RingNode{ID: "a", Incarnation: 1, Capacity: equalNodes(1)[0].Capacity})
+
+	ring, err := ComputeRingAfter(cur, abandoned, nodes, 3)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, fewest := CountMoves(cur, &ring), CountMoves(cur, mustPlace(t, cur, nodes, 3)); got != fewest {
+		t.Errorf("%d moves instead of %d", got, fewest)
+	}
+	first := nodes[6]
+	for p := range storage.Partitions {
+		if ring.OwnsPartition(p, first.ID, first.Incarnation) && !abandoned.OwnsPartition(p, first.ID, first.Incarnation) {
+			t.Fatalf("%s gets partition %d, of which it has fetched nothing", first.ID, p)
+		}
+	}
+}

@@ -3,6 +3,7 @@
 package leader
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"sync"
@@ -16,6 +17,7 @@ import (
 	"ringbin/node/internal/monitor"
 	"ringbin/node/service/content"
 	"ringbin/node/service/state"
+	"ringbin/storage"
 	"ringbin/storage/meta"
 )
 
@@ -34,6 +36,8 @@ type Options struct {
 	Monitor  *monitor.Monitor
 	Manager  *membermanager.Manager
 	Uploads  content.Retention
+
+	RebalanceDelay time.Duration // see node.Config
 }
 
 // Loops are the leader's loops. Every node runs each of them once, in a goroutine of its own, and they rest while
@@ -56,6 +60,8 @@ type Loops struct {
 	observed time.Time // when this node last reported what it sees of the cluster
 	guard    *ringGuard
 
+	abandoned *storage.Ring // see RingRequest
+
 	replacementsDue chan struct{} // starts a round of removeReplacedMembers, unless one is running
 }
 
@@ -72,7 +78,7 @@ func New(o Options) *Loops {
 		manager:  o.Manager,
 		uploads:  o.Uploads,
 
-		guard:           &ringGuard{view: o.View, monitor: o.Monitor},
+		guard:           &ringGuard{view: o.View, monitor: o.Monitor, delay: cmp.Or(o.RebalanceDelay, defaultRebalanceDelay)},
 		replacementsDue: make(chan struct{}),
 	}
 }

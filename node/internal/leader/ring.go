@@ -15,9 +15,12 @@ import (
 type RingRequest struct {
 	Current *storage.Ring // nil before the first ring
 	mixed   bool          // an aborted rebalance has left Current half-changed: it has all copies, but some on the wrong nodes
-	nodes   []storage.RingNode
-	copies  int
-	parity  int // for [layout.PlaceShards]; 0: the ring needs no places for shards
+	// abandoned is the last ring that this leader has cancelled, or nil. It only chooses among equally good results.
+	abandoned *storage.Ring
+
+	nodes  []storage.RingNode
+	copies int
+	parity int // for [layout.PlaceShards]; 0: the ring needs no places for shards
 }
 
 // RequestedRing returns the request that the members and the settings call for, and the pending ring, if any.
@@ -56,6 +59,14 @@ func (q RingRequest) NeedsRing() bool {
 	return q.Current.HasShardPlaces()
 }
 
+// ChangesStorageNodes reports whether a member is to begin or stop storing content.
+func (q RingRequest) ChangesStorageNodes() bool {
+	return q.Current != nil && slices.ContainsFunc(q.nodes, func(n storage.RingNode) bool {
+		was, _ := q.Current.Node(n.ID)
+		return (n.Capacity > 0) != (was.Capacity > 0)
+	})
+}
+
 // equals reports whether two requests that have a current ring give the same result.
 func (q RingRequest) equals(o RingRequest) bool {
 	return q.Current.Version == o.Current.Version && q.copies == o.copies && q.parity == o.parity && sameRingMembers(q.nodes, o.nodes)
@@ -68,7 +79,7 @@ func (q RingRequest) IsMetBy(ring *storage.Ring) bool {
 
 // Compute returns the requested ring.
 func (q RingRequest) Compute() (*storage.Ring, error) {
-	ring, err := layout.ComputeRing(q.Current, q.nodes, q.copies)
+	ring, err := layout.ComputeRingAfter(q.Current, q.abandoned, q.nodes, q.copies)
 	if err != nil {
 		return &ring, err
 	}
@@ -90,11 +101,12 @@ func (l *Loops) proposeRing(ctx context.Context, raft *cluster.Raft) error {
 	if err != nil {
 		return err
 	}
-	needsShards := q.parity > 0
 	if next != nil {
-		return l.superviseRingChange(ctx, next, q.nodes, needsShards)
+		return l.superviseRingChange(ctx, next, q.nodes)
 	}
+	q.abandoned = l.abandoned
 
+	needsShards := q.parity > 0
 	mustWait := l.view.FSM.RingChange().Held || needsShards && l.awaitsSuccessor()
 	if mustWait || !q.NeedsRing() {
 		return nil
@@ -132,7 +144,7 @@ func (l *Loops) reportHeldRing(why string) {
 
 // superviseRingChange cancels the change to the ring `next` if that no longer fits the members `nodes`, and finishes it if
 // nothing has to move.
-func (l *Loops) superviseRingChange(ctx context.Context, next *storage.Ring, nodes []storage.RingNode, coding bool) error {
+func (l *Loops) superviseRingChange(ctx context.Context, next *storage.Ring, nodes []storage.RingNode) error {
 	isNew := func(n storage.RingNode) bool {
 		return n.Capacity > 0 && !slices.ContainsFunc(next.Nodes, n.IsSame) && !l.guard.hasLeftOut(n, next)
 	}
@@ -140,11 +152,11 @@ func (l *Loops) superviseRingChange(ctx context.Context, next *storage.Ring, nod
 	switch {
 	case !isPendingRingValid(next, nodes):
 		l.view.Logger.Warn("rebalance cancelled: one of its nodes started or stopped leaving, was removed, or lost its blobs", "version", next.Version)
-		return l.state.RunCommand(ctx, meta.AbortRing{Version: next.Version})
-	case coding && slices.ContainsFunc(nodes, isNew):
-		// Fewer nodes each hold more shards, which may never fit. The new member may have been added for that reason.
+		return l.abandonRing(ctx, next)
+	case slices.ContainsFunc(nodes, isNew):
+		// Fewer nodes would each fetch more than they keep, and that may never fit.
 		l.view.Logger.Info("rebalance restarted to include a new member", "version", next.Version)
-		return l.state.RunCommand(ctx, meta.AbortRing{Version: next.Version})
+		return l.abandonRing(ctx, next)
 	case l.view.FSM.RingChange().Left == 0:
 		// A ring change normally completes when nodes report that they have fetched their new partitions.
 		// Here no partition has to move, so the leader sends that report itself.
@@ -152,6 +164,11 @@ func (l *Loops) superviseRingChange(ctx context.Context, next *storage.Ring, nod
 		return l.state.RunCommand(ctx, meta.PartitionsSynced{Node: self.ID, Incarnation: self.Incarnation, Version: next.Version})
 	}
 	return nil
+}
+
+func (l *Loops) abandonRing(ctx context.Context, next *storage.Ring) error {
+	l.abandoned = next
+	return l.state.RunCommand(ctx, meta.AbortRing{Version: next.Version})
 }
 
 // awaitsSuccessor reports whether a dead member's replacement has yet to become a member. A ring without either of them

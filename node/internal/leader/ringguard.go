@@ -14,6 +14,10 @@ import (
 // roomReportWait is how long a ring waits for a member that gets content to report its free space.
 const roomReportWait = 10 * time.Second
 
+// defaultRebalanceDelay is how long the members must stay the same before content moves, so that nodes that join or
+// leave together cause one rebalance.
+const defaultRebalanceDelay = 10 * time.Second
+
 // ringGuard is the check that every change of the ring passes, whatever caused it. It holds a ring that would not fit, or
 // in which coded content would survive the loss of fewer nodes or of no zone.
 //
@@ -22,6 +26,7 @@ const roomReportWait = 10 * time.Second
 type ringGuard struct {
 	view    *localview.View
 	monitor *monitor.Monitor
+	delay   time.Duration
 
 	// A hold can last for months, and computing a ring is expensive, so the guard keeps its work on the last request.
 	wanted, reduced plannedRing
@@ -49,7 +54,8 @@ func (p *plannedRing) update(q RingRequest) (changed bool, err error) {
 	return true, nil
 }
 
-// ringVerdict is the ring to propose, or why there is none. Both are unset while the guard waits for a member's status.
+// ringVerdict is the ring to propose, or why there is none. Both are unset while the guard waits for further
+// changes, or for a member's status.
 type ringVerdict struct {
 	ring *storage.Ring
 	held string
@@ -67,6 +73,11 @@ func (g *ringGuard) decide(ctx context.Context, q RingRequest) (ringVerdict, err
 		return g.verdict, nil
 	}
 
+	if g.awaitsFurtherChanges(q) {
+		g.verdict = ringVerdict{}
+		return g.verdict, nil
+	}
+
 	if changed || g.verdict.held == "" { // a new member is not in the last periodic check
 		g.monitor.CheckHealth(ctx)
 	}
@@ -74,6 +85,21 @@ func (g *ringGuard) decide(ctx context.Context, q RingRequest) (ringVerdict, err
 	g.verdict, err = g.judge(q)
 	g.judged = time.Now()
 	return g.verdict, err
+}
+
+// awaitsFurtherChanges reports whether a node has only just joined or begun to leave. Replicas that are gone do not wait,
+// and neither does a cluster without content.
+func (g *ringGuard) awaitsFurtherChanges(q RingRequest) bool {
+	isRecent := time.Since(g.since) < g.delay
+	hasContent := g.view.FSM.RecordCounts().Blobs > 0
+	return isRecent && hasContent && q.ChangesStorageNodes() && !q.hasLostOwner()
+}
+
+// hasLostOwner reports whether an owner in the current ring was removed or replaced, or has lost its blobs.
+func (q RingRequest) hasLostOwner() bool {
+	return slices.ContainsFunc(q.Current.Nodes, func(n storage.RingNode) bool {
+		return q.Current.Stores(n.ID) && !slices.ContainsFunc(q.nodes, n.IsSame)
+	})
 }
 
 func (g *ringGuard) judge(q RingRequest) (ringVerdict, error) {
@@ -134,13 +160,11 @@ func (g *ringGuard) findObjections(coding health.Coding, planned *storage.Ring) 
 	return o
 }
 
-// isUrgent reports whether an owner in the current ring was removed or replaced, has lost its blobs, or is forced to leave.
+// isUrgent reports whether an owner in the current ring is lost, or is forced to leave.
 func (g *ringGuard) isUrgent(q RingRequest) bool {
 	draining := g.view.FSM.DrainingNodes()
-	return slices.ContainsFunc(q.Current.Nodes, func(n storage.RingNode) bool {
-		isGone := !slices.ContainsFunc(q.nodes, n.IsSame)
-		return q.Current.Stores(n.ID) && (isGone || draining[n.ID].Force)
-	})
+	isForced := func(n storage.RingNode) bool { return q.Current.Stores(n.ID) && draining[n.ID].Force }
+	return q.hasLostOwner() || slices.ContainsFunc(q.Current.Nodes, isForced)
 }
 
 // reduce returns a request without the changes that can wait: new zones and capacities, a higher setting copies, and
