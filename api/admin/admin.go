@@ -78,6 +78,7 @@ func (d *dialect) addRoutes(rt *web.Router) {
 	rt.Handle(http.MethodGet, "/api/admin/cluster", web.NoBody, d.requireOperator(d.getClusterStatus))
 	rt.Handle(http.MethodGet, "/api/admin/cluster/events", web.NoBody, d.requireOperator(d.listClusterEvents))
 	rt.Handle(http.MethodDelete, "/api/admin/cluster/nodes/:id", web.NoBody, d.requireOperator(d.removeNode))
+	rt.Handle(http.MethodPost, "/api/admin/cluster/leave", web.SmallBody, d.requireOperator(d.startLeaveTogether))
 	rt.Handle(http.MethodPost, "/api/admin/cluster/nodes/:id/leave", web.SmallBody, d.requireOperator(d.startLeave))
 	rt.Handle(http.MethodDelete, "/api/admin/cluster/nodes/:id/leave", web.NoBody, d.requireOperator(d.abortLeave))
 	rt.Handle(http.MethodPost, "/api/admin/cluster/nodes/:id/remove-drive", web.SmallBody, d.requireOperator(d.removeDrive))
@@ -148,12 +149,13 @@ func requestToken(r *http.Request) string {
 
 // requiredMember returns *v, the value of the mandatory JSON member `name`. It returns an error if the
 // member is missing (v is nil), or if the body `in` is invalid.
-func requiredMember(op string, in *web.Object, v *string, name string) (string, error) {
+func requiredMember[T any](op string, in *web.Object, v *T, name string) (T, error) {
+	var none T
 	if err := in.Err(); err != nil {
-		return "", err
+		return none, err
 	}
 	if v == nil {
-		return "", storage.Invalid(op, errcode.InvalidParameter, name, "required")
+		return none, storage.Invalid(op, errcode.InvalidParameter, name, "required")
 	}
 	return *v, nil
 }

@@ -80,10 +80,31 @@ func (d *dialect) startLeave(w http.ResponseWriter, r *http.Request, p httproute
 	if err != nil {
 		return err
 	}
-	if l.Warnings == nil {
-		l.Warnings = []string{}
-	}
 	return rest.RespondJSON(w, http.StatusOK, l)
+}
+
+func (d *dialect) startLeaveTogether(w http.ResponseWriter, r *http.Request, _ httprouter.Params, c accounts.Caller) error {
+	in, err := web.ReadJSONObject(r)
+	if err != nil {
+		return err
+	}
+	force := in.BoolMember("force")
+	members, err := requiredMember("admin.startLeaveTogether", in, in.StringListMember("nodes"), "nodes")
+	if err != nil {
+		return err
+	}
+
+	ids := make([]storage.NodeID, len(members))
+	for i, member := range members {
+		if ids[i], err = d.s.Operations.MemberID(r.Context(), c, member); err != nil {
+			return err
+		}
+	}
+	departure, err := d.s.Operations.LeaveTogether(r.Context(), c, ids, rest.ValueOr(force, false))
+	if err != nil {
+		return err
+	}
+	return rest.RespondJSON(w, http.StatusOK, departure)
 }
 
 func (d *dialect) abortLeave(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {

@@ -1832,6 +1832,39 @@ paths:
           $ref: '#/components/responses/Internal'
         "503":
           $ref: '#/components/responses/Unavailable'
+  /api/admin/cluster/leave:
+    post:
+      operationId: leaveTogether
+      tags: [operator]
+      summary: "Drain several members in one rebalance"
+      security: [{operator: []}, {operatorHeader: []}]
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/DepartureWish'}
+      responses:
+        "200":
+          description: They leave
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Departure'}
+        "400":
+          $ref: '#/components/responses/BadRequest'
+        "401":
+          $ref: '#/components/responses/Unauthenticated'
+        "404":
+          $ref: '#/components/responses/NotFound'
+        "409":
+          $ref: '#/components/responses/Conflict'
+        "413":
+          $ref: '#/components/responses/TooLarge'
+        "429":
+          $ref: '#/components/responses/RateLimited'
+        "500":
+          $ref: '#/components/responses/Internal'
+        "503":
+          $ref: '#/components/responses/Unavailable'
   /api/admin/cluster/nodes/{id}/leave:
     post:
       operationId: leave
@@ -4005,6 +4038,7 @@ components:
         held: {type: boolean}
         blobs_left: {type: integer, format: int64, minimum: 0}
         bytes_left: {type: integer, format: int64, minimum: 0}
+        pending: {type: boolean, description: "Present while the leader waits for further nodes to join or leave, before it begins a rebalance"}
         obstacle: {type: string, description: "Why the rebalance does not advance or, if to_version is 0, why the leader holds the next one"}
     Leaving:
       type: object
@@ -4013,6 +4047,13 @@ components:
       properties:
         id: {type: string}
         leaving: {type: boolean}
+        warnings: {type: array, items: {type: string}}
+    Departure:
+      type: object
+      required: [ids, warnings]
+      additionalProperties: false
+      properties:
+        ids: {type: array, items: {type: string}}
         warnings: {type: array, items: {type: string}}
     Held:
       type: object
@@ -4024,6 +4065,12 @@ components:
     LeaveWish:
       type: object
       properties:
+        force: {type: boolean, default: false, description: "Proceed even if this reduces the number of replicas or leaves no fault tolerance"}
+    DepartureWish:
+      type: object
+      required: [nodes]
+      properties:
+        nodes: {type: array, minItems: 1, items: {type: string}, description: "IDs or names. The cluster checks what it loses with all of them, and drains none if it refuses"}
         force: {type: boolean, default: false, description: "Proceed even if this reduces the number of replicas or leaves no fault tolerance"}
     HoldWish:
       type: object

@@ -97,10 +97,10 @@ var spellings = map[string]spelling{
 	"bucket transfer":   {operands: []string{"bucket", "account"}},
 	"bucket versioning": {operands: bucketOperand},
 
-	"cluster abort-leave": {operands: nodeOperand},
+	"cluster abort-leave": {operands: nodeOperand, repeats: true},
 	"cluster abort-move":  {flags: []flagAlias{cancelAsUndo}, names: []string{"pause-move"}},
 	"cluster handover":    {flags: []flagAlias{{name: "undo", target: "cancel"}}},
-	"cluster leave":       {operands: nodeOperand, flags: []flagAlias{cancelAsUndo}, names: []string{"drain"}},
+	"cluster leave":       {operands: nodeOperand, repeats: true, flags: []flagAlias{cancelAsUndo}, names: []string{"drain"}},
 	"cluster remove":      {operands: nodeOperand},
 
 	"dev start":  {operands: nodeOperand, repeats: true},

@@ -1,6 +1,8 @@
 package meta
 
 import (
+	"slices"
+
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 	"ringbin/storage/table"
@@ -102,13 +104,13 @@ func (t *tx) putNode(_ Header, c PutNode) Node {
 	return n
 }
 
-// countOtherStorageNodes returns how many members other than `id` store content and are to stay.
-func (c *cached) countOtherStorageNodes(id storage.NodeID) int {
+// countOtherStorageNodes returns how many members other than the given ones store content and are to stay.
+func (c *cached) countOtherStorageNodes(ids ...storage.NodeID) int {
 	storing := 0
 	for _, n := range c.nodes {
 		_, leaves := c.draining[n.ID]
 		_, dead := c.replaced[n.ID]
-		if n.ID != id && n.Capacity > 0 && !leaves && !dead {
+		if !slices.Contains(ids, n.ID) && n.Capacity > 0 && !leaves && !dead {
 			storing++
 		}
 	}
@@ -120,8 +122,8 @@ func (c *cached) isNeededForReplicas(id storage.NodeID) bool {
 }
 
 // CountOtherStorageNodes returns how many members other than `id` store content and are to stay.
-func (f *FSM) CountOtherStorageNodes(id storage.NodeID) int {
-	return f.state.Load().countOtherStorageNodes(id)
+func (f *FSM) CountOtherStorageNodes(ids ...storage.NodeID) int {
+	return f.state.Load().countOtherStorageNodes(ids...)
 }
 
 // IsNeededForReplicas reports whether content would have fewer copies if a member stopped storing any.

@@ -196,10 +196,10 @@ func (v *View) Coding(statuses map[storage.NodeID]peer.Status) health.Coding {
 	return health.Coding{Ring: cur, Content: content, Members: v.FSM.Nodes(), Statuses: statuses}
 }
 
-// StorageNodesWithout returns the members that would store content without the member `id`.
-func (v *View) StorageNodesWithout(id storage.NodeID) (nodes []storage.RingNode) {
+// StorageNodesWithout returns the members that would store content without the given ones.
+func (v *View) StorageNodesWithout(ids ...storage.NodeID) (nodes []storage.RingNode) {
 	for _, m := range v.FSM.Nodes() {
-		if m.ID != id && m.Capacity > 0 && !v.IsLeaving(m.ID) {
+		if !slices.Contains(ids, m.ID) && m.Capacity > 0 && !v.IsLeaving(m.ID) {
 			nodes = append(nodes, storage.RingNode{
 				ID:          m.ID,
 				Incarnation: m.Incarnation,

@@ -12,35 +12,31 @@ import (
 	"ringbin/storage"
 )
 
-// DescribeRedundancyLoss describes the redundancy that the cluster would lose if a member left. If `grave` is
-// not empty, the member may leave only with --force.
-func (mm *Manager) DescribeRedundancyLoss(id storage.NodeID) (warnings, grave []string) {
+// DescribeRedundancyLoss describes the redundancy that the cluster would lose if these members left. If `grave` is
+// not empty, they may leave only with --force.
+func (mm *Manager) DescribeRedundancyLoss(ids ...storage.NodeID) (warnings, grave []string) {
 	raft, _ := mm.view.Raft()
 	draining := mm.view.FSM.DrainingNodes()
 	stay := 0
 	for _, m := range mm.view.FSM.Nodes() {
-		if _, leaves := draining[m.ID]; !leaves && m.ID != id {
+		if _, leaves := draining[m.ID]; !leaves && !slices.Contains(ids, m.ID) {
 			stay++
 		}
 	}
 
 	if cur, _ := mm.view.FSM.Ring(); cur != nil {
-		if after := min(mm.view.FSM.Settings().Copies, mm.view.FSM.CountOtherStorageNodes(id)); after < cur.R {
+		if after := min(mm.view.FSM.Settings().Copies, mm.view.FSM.CountOtherStorageNodes(ids...)); after < cur.R {
 			grave = append(grave, fmt.Sprintf("the replication factor will fall to %d from %d", after, cur.R))
 		}
 	}
 
 	voters := slices.DeleteFunc(raft.Voters(), func(v storage.NodeID) bool {
 		_, leaves := draining[v]
-		return leaves && v != id
+		return leaves && !slices.Contains(ids, v)
 	})
 	before := len(voters)
-	after := len(voters)
-	if slices.Contains(voters, id) && mm.view.DesiredVoterCount(stay) < before {
-		after--
-	} else if slices.Contains(voters, id) {
-		after = min(before, stay) // another member gets its vote
-	}
+	kept := len(slices.DeleteFunc(voters, func(v storage.NodeID) bool { return slices.Contains(ids, v) }))
+	after := max(kept, min(before, stay, mm.view.DesiredVoterCount(stay))) // other members get the votes, as far as needed
 
 	was := (before - 1) / 2 // voters that may be lost
 	will := max(after-1, 0) / 2

@@ -36,7 +36,7 @@ func (mon *Monitor) DownMembers(statuses map[storage.NodeID]peer.Status) []healt
 
 	hasQuorum := mon.countVoters(statuses).HasQuorum()
 	coding := mon.view.Coding(statuses)
-	remaining := slices.DeleteFunc(mon.view.StorageNodesWithout(""), func(n storage.RingNode) bool {
+	remaining := slices.DeleteFunc(mon.view.StorageNodesWithout(), func(n storage.RingNode) bool {
 		_, responded := statuses[n.ID]
 		return !responded
 	})

@@ -3,6 +3,7 @@ package operations
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -40,55 +41,96 @@ type Leaving struct {
 	Warnings []string `json:"warnings"` // what the cluster loses with the member
 }
 
-// Leave starts the graceful removal of a member. The member's content moves to other nodes, it gives up
-// its vote and its leadership, and then it stops. Leave returns once the request is replicated. The
-// removal then continues in the background, even across leader changes and restarts.
-//
-// Without `force`, Leave returns KindConflict if uploads would stop, if content would have fewer copies than now, if
-// the cluster could no longer tolerate the loss of a voter, or if the remaining nodes could not protect or store the
-// coded content.
+// Leave is [Service.LeaveTogether] for one member.
 func (s *Service) Leave(ctx context.Context, c accounts.Caller, id storage.NodeID, force bool) (Leaving, error) {
-	const op = "operations.Leave"
-	if err := s.requireOperatorAndMember(ctx, op, c, id); err != nil {
+	departure, err := s.LeaveTogether(ctx, c, []storage.NodeID{id}, force)
+	if err != nil {
 		return Leaving{}, err
 	}
+	return Leaving{ID: string(id), Leaving: true, Warnings: departure.Warnings}, nil
+}
 
-	leavesMembersWithoutContent := slices.ContainsFunc(s.fsm.Nodes(), func(m meta.Node) bool { return m.ID != id && m.Capacity == 0 })
-	if leavesMembersWithoutContent && s.fsm.CountOtherStorageNodes(id) == 0 {
-		return Leaving{}, &storage.Error{
-			Op:   op,
-			Kind: storage.KindConflict,
-			Text: "the last node that stores content can't leave: add another one first",
-		}
+// Departure is the result of [Service.LeaveTogether].
+type Departure struct {
+	IDs      []storage.NodeID `json:"ids"`
+	Warnings []string         `json:"warnings"` // what the cluster loses with the members
+}
+
+// LeaveTogether starts the graceful removal of members. Their content moves to other nodes in one rebalance, they give up
+// their votes and the leadership, and then they stop. It returns once the request is replicated. The
+// removal then continues in the background, even across leader changes and restarts.
+//
+// Without `force`, it returns KindConflict if uploads would stop, if content would have fewer copies than now, if
+// the cluster could no longer tolerate the loss of a voter, or if the remaining nodes could not protect or store the
+// coded content. No member leaves then.
+func (s *Service) LeaveTogether(ctx context.Context, c accounts.Caller, ids []storage.NodeID, force bool) (Departure, error) {
+	const op = "operations.Leave"
+	if err := s.requireOperatorAndMember(ctx, op, c, ids...); err != nil {
+		return Departure{}, err
+	}
+	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
+	if err := s.requireRemainingNodes(op, ids); err != nil {
+		return Departure{}, err
 	}
 
-	warnings, grave := s.manager.DescribeRedundancyLoss(id)
+	warnings, grave := s.manager.DescribeRedundancyLoss(ids...)
 	coding := s.monitor.MeasureCoding(ctx)
-	if outage := coding.DescribeUploadOutage(s.view.StorageNodesWithout(id), s.fsm.Settings().Copies); outage != "" {
+	if outage := coding.DescribeUploadOutage(s.view.StorageNodesWithout(ids...), s.fsm.Settings().Copies); outage != "" {
 		grave = slices.Insert(grave, 0, outage)
 	}
 
-	codedWarnings, codedGrave := s.describeCodedLoss(coding, id)
+	codedWarnings, codedGrave := s.describeCodedLoss(coding, ids)
 	if len(codedGrave) > 0 && !force { // it names all losses, because --force accepts them all
-		return Leaving{}, refuseLeave(strings.Join(append(grave, codedGrave...), "; "), "; or use --force to continue")
+		return Departure{}, refuseLeave(strings.Join(append(grave, codedGrave...), "; "), "; or use --force to continue")
 	}
-
-	warnings = append(warnings, codedWarnings...)
-	grave = append(grave, codedGrave...)
 	if len(grave) > 0 && !force {
-		return Leaving{}, refuseLeave(strings.Join(grave, "; "), ": use --force to continue")
+		return Departure{}, refuseLeave(strings.Join(grave, "; "), ": use --force to continue")
 	}
 
-	if err := s.state.RunCommand(ctx, meta.DrainNode{ID: id, Drain: true, Force: force}); err != nil {
-		if storage.CodeOf(err) == errcode.LastNode {
-			return Leaving{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the last node can't leave"}
+	if err := s.drain(ctx, op, ids, force); err != nil {
+		return Departure{}, err
+	}
+	departure := Departure{IDs: ids, Warnings: append([]string{}, slices.Concat(grave, codedGrave, warnings, codedWarnings)...)}
+	for _, id := range ids {
+		s.logger.Info("node is leaving", "node", string(id), "warnings", departure.Warnings)
+	}
+	return departure, nil
+}
+
+// requireRemainingNodes refuses a departure that even force cannot permit.
+func (s *Service) requireRemainingNodes(op string, ids []storage.NodeID) error {
+	stays := func(m meta.Node) bool { return !slices.Contains(ids, m.ID) && !s.view.IsLeaving(m.ID) }
+	switch {
+	case len(ids) == 0:
+		return &storage.Error{Op: op, Kind: storage.KindInvalid, Text: "nodes: name at least one member"}
+	case !slices.ContainsFunc(s.fsm.Nodes(), stays):
+		return lastNodeError(op)
+	case len(s.view.StorageNodesWithout(ids...)) == 0:
+		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the last node that stores content can't leave: add another one first"}
+	}
+	return nil
+}
+
+func lastNodeError(op string) error {
+	return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the last node can't leave"}
+}
+
+// drain marks each member as leaving. That is idempotent, so a caller can repeat a request that fails in between.
+func (s *Service) drain(ctx context.Context, op string, ids []storage.NodeID, force bool) error {
+	for i, id := range ids {
+		err := s.state.RunCommand(ctx, meta.DrainNode{ID: id, Drain: true, Force: force})
+		switch {
+		case err == nil:
+			continue
+		case i > 0:
+			text := fmt.Sprintf(`%d of the %d members have begun to leave, and the request failed for %s: repeat it, or check "ringbin cluster status"`, i, len(ids), id)
+			return &storage.Error{Op: op, Kind: storage.KindUnknown, Text: text, Err: err}
+		case storage.CodeOf(err) == errcode.LastNode:
+			return lastNodeError(op)
 		}
-		return Leaving{}, err
+		return err
 	}
-
-	warnings = append(grave, warnings...)
-	s.logger.Info("node is leaving", "node", string(id), "warnings", warnings)
-	return Leaving{ID: string(id), Leaving: true, Warnings: warnings}, nil
+	return nil
 }
 
 // leaveRefusedError is a refusal of [Service.Leave] that force overrides.
@@ -117,15 +159,19 @@ func LossOfForcedLeave(err error) (loss string, ok bool) {
 }
 
 // describeCodedLoss is like [membermanager.Manager.DescribeRedundancyLoss] for coded content.
-func (s *Service) describeCodedLoss(coding health.Coding, id storage.NodeID) (warnings, grave []string) {
+func (s *Service) describeCodedLoss(coding health.Coding, ids []storage.NodeID) (warnings, grave []string) {
 	if len(coding.Schemes()) == 0 {
 		return nil, nil
 	}
-	if m, _ := s.fsm.Node(id); m.Capacity == 0 {
+	storesContent := func(id storage.NodeID) bool {
+		m, _ := s.fsm.Node(id)
+		return m.Capacity > 0
+	}
+	if !slices.ContainsFunc(ids, storesContent) {
 		return nil, nil
 	}
 
-	remaining := s.view.StorageNodesWithout(id)
+	remaining := s.view.StorageNodesWithout(ids...)
 	planned, err := coding.PlanRing(remaining, s.fsm.Settings().Copies)
 	if err != nil {
 		return nil, nil // no node would remain, which DrainNode refuses even with force
@@ -192,17 +238,19 @@ func (s *Service) removeMember(ctx context.Context, id storage.NodeID) error {
 	return nil
 }
 
-// requireOperatorAndMember returns an error unless `c` is the operator and `id` names a member. The check
+// requireOperatorAndMember returns an error unless `c` is the operator and each id names a member. The check
 // sees every write that was committed before the call.
-func (s *Service) requireOperatorAndMember(ctx context.Context, op string, c accounts.Caller, id storage.NodeID) error {
+func (s *Service) requireOperatorAndMember(ctx context.Context, op string, c accounts.Caller, ids ...storage.NodeID) error {
 	if err := accounts.RequireOperator(op, c); err != nil {
 		return err
 	}
 	if err := s.reads.CatchUp(ctx); err != nil {
 		return err
 	}
-	if !s.view.IsMember(id) {
-		return state.NotFoundError(op)
+	for _, id := range ids {
+		if !s.view.IsMember(id) {
+			return state.NotFoundError(op)
+		}
 	}
 	return nil
 }

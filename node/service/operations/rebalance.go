@@ -24,6 +24,7 @@ func (s *Service) rebalanceStatus(statuses map[storage.NodeID]peer.Status) Rebal
 		m.Moved, _ = s.fsm.MovedPartitions() // after an error the node halts
 	} else {
 		m.Obstacle = s.view.Coding(statuses).HeldRing()
+		m.Pending = !c.Held && m.Obstacle == "" && s.haveStorageNodesChanged()
 	}
 
 	if c.Held {
@@ -35,6 +36,12 @@ func (s *Service) rebalanceStatus(statuses map[storage.NodeID]peer.Status) Rebal
 		m.Bytes += st.RebalanceBytes
 	}
 	return m
+}
+
+// haveStorageNodesChanged reports whether a member has joined or begun to leave since the ring was computed.
+func (s *Service) haveStorageNodesChanged() bool {
+	q, _, err := leader.RequestedRing(s.view)
+	return err == nil && q.ChangesStorageNodes()
 }
 
 // countPausedMoves returns how many partitions the leader's next ring would move, or 0 if it cannot plan one.

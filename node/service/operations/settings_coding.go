@@ -28,7 +28,7 @@ func (s *Service) planCoding(ctx context.Context, p meta.SettingsPatch) (*health
 	change := health.CodingChange{
 		From:    settings.ErasureCoding.Scheme(),
 		To:      p.ErasureCoding.Scheme(),
-		Nodes:   s.view.StorageNodesWithout(""),
+		Nodes:   s.view.StorageNodesWithout(),
 		Grace:   time.Duration(settings.DeletionGraceSeconds) * time.Second,
 		Content: &health.Inventory{},
 	}

@@ -115,6 +115,8 @@ type RebalanceStatus struct {
 	Held  bool   `json:"held"`            // the operator has paused ring changes, so no content moves
 	Blobs int64  `json:"blobs_left"`      // blobs that new owners still have to fetch; owners that do not answer are left out
 	Bytes int64  `json:"bytes_left"`
+	// Pending is set while the leader waits for further nodes to join or leave, before it begins a change.
+	Pending bool `json:"pending,omitempty"`
 	// Obstacle explains why the change does not advance or, if To is 0, why the leader holds the next one.
 	Obstacle string `json:"obstacle,omitempty"`
 

@@ -87,6 +87,8 @@ func printStatus(w io.Writer, s operations.ClusterStatus) {
 	case s.NextRing != 0:
 		_, _ = fmt.Fprintf(w, "ring %d is being filled: %d of %d partitions to be handed over, %d blobs of %d bytes to be fetched\n",
 			s.NextRing, s.Rebalance.Left, storage.Partitions, s.Rebalance.Blobs, s.Rebalance.Bytes)
+	case s.Rebalance.Pending:
+		_, _ = fmt.Fprintln(w, "a rebalance begins when no further node has joined or left for a few seconds")
 	case s.Rebalance.Held:
 		_, _ = fmt.Fprintln(w, "rebalancing is paused: run \"ringbin cluster resume-move\" to continue")
 	}

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -25,24 +26,24 @@ const (
 func clusterLeaveCommand() *cobra.Command {
 	var force, wait bool
 	cmd := &cobra.Command{
-		Use: "leave [ID|NAME]", Short: "Drain a running member and remove it from the cluster",
-		Long: `Decommission a running member. Its content is moved to the other nodes, its vote
-and leadership are transferred, and then it exits. If you do not specify a
-member, the node that receives the request leaves.
+		Use: "leave [ID|NAME]...", Short: "Drain running members and remove them from the cluster",
+		Long: `Decommission running members. Their content is moved to the other nodes in one
+rebalance, their votes and the leadership are transferred, and then they exit.
+If you do not specify a member, the node that receives the request leaves.
 
 The process runs in the background and survives restarts and leader changes. Use
 --wait to wait for it, or "ringbin cluster abort-leave" to cancel it.
 
-With erasure coding, the remaining nodes need free space for the member's content,
+With erasure coding, the remaining nodes need free space for that content,
 and coded content must still survive the loss of any one node or zone.`,
 	}
 
 	cmd.Flags().BoolVar(&force, "force", false, "continue even if this reduces the number of replicas or leaves no fault tolerance")
-	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the member has left")
+	cmd.Flags().BoolVar(&wait, "wait", false, "wait until the members have left")
 	undo := addHiddenUndoFlag(cmd)
 	o := cli.AddOperatorFlags(cmd)
-	cmd.Args = o.WithTypedFlags(cobra.MaximumNArgs(1))
-	cmd.ValidArgsFunction = o.RemoteCompletion(o.OperatorClient, false, completeMemberNames)
+	cmd.Args = o.WithTypedFlags(cobra.ArbitraryArgs)
+	cmd.ValidArgsFunction = o.RemoteCompletion(o.OperatorClient, true, completeMemberNames)
 
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		switch {
@@ -52,52 +53,90 @@ and coded content must still survive the loss of any one node or zone.`,
 			return abortLeave(cmd, c, args)
 		}
 
-		m, err := resolveMember(cmd, c, args)
+		members, err := resolveMembers(cmd, c, args)
 		if err != nil {
 			return err
 		}
-		if force && m.UploadOutage != "" { // without --force, the refusal says it
-			cli.Warn(cmd, "%s. To cancel the drain, run \"ringbin cluster abort-leave %s\"", cli.SanitizeForTerminal(m.UploadOutage), m.ID)
+		var ids []string
+		for _, m := range members {
+			ids = append(ids, m.ID)
+			if force && m.UploadOutage != "" { // without --force, the refusal says it
+				cli.Warn(cmd, "%s. To cancel the drain, run \"ringbin cluster abort-leave %s\"", cli.SanitizeForTerminal(m.UploadOutage), m.ID)
+			}
 		}
 
-		id := m.ID
-		var l operations.Leaving
-		if err := c.Call(cmd.Context(), http.MethodPost, leavePath(id), map[string]bool{"force": force}, &l); err != nil {
+		result, err := startLeave(cmd, c, ids, force)
+		if err != nil {
 			return err
 		}
-
+		outcome := `is leaving: "ringbin cluster status" shows the progress`
 		if wait {
-			if err := waitUntilLeft(cmd, c, id); err != nil {
+			if err := waitUntilLeft(cmd, c, ids); err != nil {
 				return err
 			}
+			outcome = "has left"
 		}
 
-		return cli.PrintResult(cmd, l, func(w io.Writer) {
-			for _, text := range l.Warnings {
+		return cli.PrintResult(cmd, result, func(w io.Writer) {
+			for _, text := range result.Warnings {
 				_, _ = fmt.Fprintln(w, "note:", text)
 			}
-			if wait {
-				_, _ = fmt.Fprintln(w, id, "has left")
-				return
+			for _, id := range ids {
+				_, _ = fmt.Fprintln(w, id, outcome)
 			}
-			_, _ = fmt.Fprintln(w, id, "is leaving: \"ringbin cluster status\" shows the progress")
 		})
 	})
 	return cmd
 }
 
+// leaveResult is what "cluster leave" prints. It has ID for one member, and IDs for several.
+type leaveResult struct {
+	ID       string   `json:"id,omitempty"`
+	IDs      []string `json:"ids,omitempty"`
+	Leaving  bool     `json:"leaving"`
+	Warnings []string `json:"warnings"`
+}
+
+// startLeave asks for all members in one request, so that the cluster judges what it loses with all of them.
+func startLeave(cmd *cobra.Command, c *client.Client, ids []string, force bool) (leaveResult, error) {
+	request := struct {
+		Nodes []string `json:"nodes,omitempty"`
+		Force bool     `json:"force"`
+	}{Force: force}
+	path := leavePath(ids[0])
+	if len(ids) > 1 {
+		path = "/api/admin/cluster/leave"
+		request.Nodes = ids
+	}
+
+	result := leaveResult{Leaving: true}
+	err := c.Call(cmd.Context(), http.MethodPost, path, request, &result)
+	return result, err
+}
+
 func leavePath(id string) string { return "/api/admin/cluster/nodes/" + url.PathEscape(id) + "/leave" }
 
-// resolveMember returns the member with the given id or name. If args is empty, it returns the node that answers.
-func resolveMember(cmd *cobra.Command, c *client.Client, args []string) (operations.MemberStatus, error) {
+// resolveMembers returns the members with the given ids or names, each once. If args is empty, it returns the node that answers.
+func resolveMembers(cmd *cobra.Command, c *client.Client, args []string) ([]operations.MemberStatus, error) {
 	var s operations.ClusterStatus
 	if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
-		return operations.MemberStatus{}, err
+		return nil, err
 	}
 	if len(args) == 0 {
-		return findMember(s, s.Node)
+		args = []string{s.Node}
 	}
-	return findMember(s, args[0])
+
+	var members []operations.MemberStatus
+	for _, ref := range args {
+		m, err := findMember(s, ref)
+		if err != nil {
+			return nil, err
+		}
+		if !slices.ContainsFunc(members, func(other operations.MemberStatus) bool { return other.ID == m.ID }) {
+			members = append(members, m)
+		}
+	}
+	return members, nil
 }
 
 // noMemberError reports an id or name that no member has.
@@ -134,10 +173,10 @@ func findMember(s operations.ClusterStatus, ref string) (operations.MemberStatus
 	return operations.MemberStatus{}, fmt.Errorf("several members have the name %q: use one of the IDs %s", ref, strings.Join(ids, ", "))
 }
 
-// waitUntilLeft polls the cluster's status until the member with this id has left. A member that has left stops
+// waitUntilLeft polls the cluster's status until the members with these ids have left. A member that has left stops
 // answering, so the client then tries its other URLs. If none answers, waitUntilLeft still succeeds, provided
-// that the last status showed the member leaving with no partitions or shards left.
-func waitUntilLeft(cmd *cobra.Command, c *client.Client, id string) error {
+// that the last status showed them leaving with no partitions or shards left.
+func waitUntilLeft(cmd *cobra.Command, c *client.Client, ids []string) error {
 	c.Timeout = min(c.Timeout, leaveSilence)
 	c.Waiting = nil // print no retry notice: a member that has left stops answering
 
@@ -147,7 +186,7 @@ func waitUntilLeft(cmd *cobra.Command, c *client.Client, id string) error {
 		var s operations.ClusterStatus
 		if err := c.Call(cmd.Context(), http.MethodGet, "/api/admin/cluster", nil, &s); err != nil {
 			if empty {
-				return nil // the member has left
+				return nil // the member that answered has left
 			}
 			return err
 		}
@@ -157,16 +196,13 @@ func waitUntilLeft(cmd *cobra.Command, c *client.Client, id string) error {
 		}
 		obstacle = s.Rebalance.Obstacle
 
-		there := false
-		for _, n := range s.Nodes {
-			if n.ID == id {
-				there = true
-				empty = n.Leaving && n.Partitions == 0 && n.Shards == 0
-			}
-		}
-		if !there {
+		remaining := slices.DeleteFunc(s.Nodes, func(n operations.MemberStatus) bool { return !slices.Contains(ids, n.ID) })
+		if len(remaining) == 0 {
 			return nil
 		}
+		empty = !slices.ContainsFunc(remaining, func(n operations.MemberStatus) bool {
+			return !n.Leaving || n.Partitions > 0 || n.Shards > 0
+		})
 
 		select {
 		case <-cmd.Context().Done():
@@ -177,21 +213,28 @@ func waitUntilLeft(cmd *cobra.Command, c *client.Client, id string) error {
 }
 
 func clusterAbortLeaveCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "abort-leave ID|NAME", Short: "Stop draining a member and keep it in the cluster", Args: cobra.ExactArgs(1)}
+	cmd := &cobra.Command{Use: "abort-leave ID|NAME...", Short: "Stop draining members and keep them in the cluster", Args: cobra.MinimumNArgs(1)}
 	o := cli.AddOperatorFlags(cmd)
-	cmd.ValidArgsFunction = o.RemoteCompletion(o.OperatorClient, false, completeMemberNames)
+	cmd.ValidArgsFunction = o.RemoteCompletion(o.OperatorClient, true, completeMemberNames)
 	o.SetRunWithClient(o.OperatorClient, abortLeave)
 	return cmd
 }
 
 func abortLeave(cmd *cobra.Command, c *client.Client, args []string) error {
-	m, err := resolveMember(cmd, c, args)
+	members, err := resolveMembers(cmd, c, args)
 	if err != nil {
 		return err
 	}
-	return cli.PrintResponse(cmd, c, http.MethodDelete, leavePath(m.ID), nil, func(w io.Writer, _ operations.Leaving) {
-		_, _ = fmt.Fprintln(w, m.ID, "stays")
-	})
+
+	for _, m := range members {
+		err := cli.PrintResponse(cmd, c, http.MethodDelete, leavePath(m.ID), nil, func(w io.Writer, _ operations.Leaving) {
+			_, _ = fmt.Fprintln(w, m.ID, "stays")
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func clusterHoldCommand(hold bool) *cobra.Command {
