@@ -30,6 +30,9 @@ type Standing struct {
 	Fence int64
 	// ShortOfSpace lets a leftover go before its grace period is over. It is the only fact that is not from the metadata.
 	ShortOfSpace bool
+	// Vulnerable is set if the rings give the content less protection than the settings ask for, as after a recovery.
+	// Its leftovers are then worth more than their space.
+	Vulnerable bool
 
 	Replaced bool // the content is referenced, but this blob is no part of its [Form]
 	Fallback bool // it is Replaced by shards that are about to be decoded, or would not survive the loss of a zone
@@ -85,6 +88,7 @@ func (f Fate) String() string {
 //     assigned to it. The node checks that only after all erasures decided earlier have ended. Receipts from
 //     when the node was an owner before have expired, as for FateOrphan. Or they are older than s.Fence: only a
 //     later command that sets a ring can make the node an owner again, and that expires all such receipts.
+//     A recovery or a restore also sets a ring, but no upload outlives those.
 //   - FateMoved of a Replaced blob: a form becomes current only through a command with valid receipts for its blobs.
 //     An earlier command would be visible in s. A later one refuses this copy's receipts, which have expired as for
 //     FateOrphan, and a new receipt needs the CID's lock. A restore needs no receipts, but stores its replicas anew.
@@ -96,7 +100,7 @@ func (s Standing) Fate(copied BlobInfo) Fate {
 	untouched := age >= s.Grace
 	hasServedGrace := s.Settled && untouched
 	hasNoValidReceipt := age >= s.Unclaimed || copied.Time < s.Fence
-	mayGoEarly := s.ShortOfSpace && hasNoValidReceipt
+	mayGoEarly := s.ShortOfSpace && !s.Vulnerable && hasNoValidReceipt
 
 	switch {
 	case s.IsLeftover() && !s.Fallback && (hasServedGrace || mayGoEarly):

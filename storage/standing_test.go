@@ -38,6 +38,7 @@ func TestFate(t *testing.T) {
 
 		"short of space":                  {fenced, func(*Standing) {}, FateMoved},
 		"no longer short of space":        {fenced, func(s *Standing) { s.ShortOfSpace = false }, FateKeep},
+		"short of space, vulnerable":      {fenced, func(s *Standing) { s.Vulnerable = true }, FateKeep},
 		"short of space, owned":           {fenced, func(s *Standing) { s.Owned = true }, FateKeep},
 		"short of space, at the fence":    {fenced, func(s *Standing) { s.Fence-- }, FateKeep},
 		"short of space, deleted":         {fenced, func(s *Standing) { s.Referenced, s.Waiting = false, true }, FateKeep},

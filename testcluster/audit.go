@@ -173,7 +173,7 @@ func (w *clusterWorkload) isOverdue(n *node.Node, b storage.BlobInfo) bool {
 	}
 	s := standings[0]
 	if s.Replaced {
-		return s.Settled && s.Now-b.Time > s.Grace
+		return s.Settled && !s.Fallback && s.Now-b.Time > s.Grace
 	}
 	needed := s.Waiting || s.Referenced && (s.Owned || !s.Settled)
 	return !needed && s.Now-b.Time > graceMax.Milliseconds()

@@ -331,8 +331,18 @@ func (s *state) erasureStanding(self storage.NodeID, name, content storage.CID, 
 	}
 	if st.IsLeftover() {
 		st.Witnesses = witnessesOf(s.ring, form)
+		st.Vulnerable = !s.isProtectedBy(s.ring, form) || s.next != nil && !s.isProtectedBy(s.next, form)
 	}
 	return st
+}
+
+// isProtectedBy reports whether a ring gives content all the replicas that the settings ask for, or spreads its shards
+// so that they survive the loss of a zone.
+func (s *state) isProtectedBy(ring *storage.Ring, form storage.Form) bool {
+	if form.Scheme.IsCoded() {
+		return ring.Protects(form.Content.Partition(), form.Scheme)
+	}
+	return len(ring.OwnersOf(form.Content)) >= s.settings.Copies
 }
 
 // witnessesOf returns every blob of a form on each of its owners. It returns none if a blob has no owner, because a

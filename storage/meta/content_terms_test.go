@@ -161,6 +161,32 @@ func TestTermsOfTheFence(t *testing.T) {
 	})
 }
 
+// TestTermsOfVulnerableContent checks when the leftovers of content stay although their node is short of space.
+func TestTermsOfVulnerableContent(t *testing.T) {
+	t.Parallel()
+	x := newTrial(t)
+	var s state
+	var b blobRecord
+	spread := withShards(testRing(1, 3, "n1", "n2", "n3"), 0, 0, 1, 1, 2, 2)
+	crowded := withShards(testRing(2, 2, "n1", "n2"), 0, 0, 0, 1, 1, 1)
+	code := func() { b.Shards = shardRecord{Scheme: storage.Scheme42, Hashes: shardHashes(1), Current: 1} }
+
+	x.check(func(vary func()) any {
+		s = state{cached: *x.cache, now: x.now}
+		s.ring = &spread
+		b = blobRecord{References: 1}
+		vary()
+		return !s.erasureStanding("n4", codable, codable, b).Vulnerable
+	}, []term{
+		{"too few owners", func() { s.ring = &crowded }, false},
+		{"too few owners in the next ring", func() { s.next = &crowded }, false},
+		{"as many as the setting", func() { s.ring, s.settings.Copies = &crowded, 2 }, true},
+		{"coded", code, true},
+		{"shards share a node", both(code, func() { s.ring = &crowded }), false},
+		{"they will in the next ring", both(code, func() { s.next = &crowded }), false},
+	})
+}
+
 func TestTermsOfSweepingAnUpload(t *testing.T) {
 	t.Parallel()
 	x := newTrial(t)

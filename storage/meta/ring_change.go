@@ -93,8 +93,8 @@ type ringStatus struct {
 // fenceLagMillis spares the receipts of uploads in progress when one change of the ring closely follows another.
 const fenceLagMillis = 5000
 
-// receiptFence returns the time before which receipts expire if a ring is set at the running time `now`. The result
-// never falls. So a node that no ring assigns a blob to can erase a copy from before the present fence: the ring that
+// receiptFence returns the time before which receipts expire if a ring is set at the running time `now`. Within an
+// epoch it never falls. So a node that no ring assigns a blob to can erase a copy from before the present fence: the ring that
 // makes it an owner again expires its receipts for that copy.
 func (s ringStatus) receiptFence(now int64) int64 { return min(s.Since, now-fenceLagMillis) }
 

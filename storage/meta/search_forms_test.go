@@ -68,6 +68,14 @@ func newFormSearch(t *testing.T, bugs formBug) *formSearch {
 	return s
 }
 
+// graceSeconds returns the grace period. If the search is `short`, receipts outlast the lag of the fence.
+func (s *formSearch) graceSeconds() int64 {
+	if s.short {
+		return 20
+	}
+	return searchGrace
+}
+
 func (s *formSearch) names(blob int) []storage.CID {
 	if blob == wholeBlob {
 		return []storage.CID{codable}
@@ -311,8 +319,12 @@ func (s *formSearch) stepForms(w formWorld, each func(what string, next formWorl
 		refuseIf(t.condemn(Header{}, Condemn{CIDs: []storage.CID{codable}}).Condemned == 0, storage.KindConflict, "too_early")
 	})
 	try("condemn", next, ok)
-	next, ok = s.command(w, "tick", searchGrace, func(*tx) {})
+	next, ok = s.command(w, "tick", s.graceSeconds(), func(*tx) {})
 	try("a grace period", next, ok)
+	if s.short {
+		next, ok = s.command(w, "lag", fenceLagMillis/1000+1, func(*tx) {})
+		try("the lag of the fence", next, ok)
+	}
 	first := survivor
 	if !w.alone {
 		first = 0
@@ -356,7 +368,11 @@ func (s *formSearch) startForms(steps []string) formWorld {
 			t.putNode(Header{}, PutNode{Node: testNode(id, 1)})
 		}
 		t.setRing(Header{}, SetRing{Ring: formRing(1, false)})
-		t.setSettings(Header{}, SetSettings{Patch: SettingsPatch{DeletionGraceSeconds: new(int64(searchGrace)), ErasureCoding: new(CodingSetting("4+2"))}})
+		t.setSettings(Header{}, SetSettings{Patch: SettingsPatch{DeletionGraceSeconds: new(s.graceSeconds()), ErasureCoding: new(CodingSetting("4+2")), Copies: new(2)}})
+		if s.short {
+			t.newest = Level8
+			t.raiseLevel(Header{}, RaiseLevel{Level: Level8, Members: searchIDs[:]})
+		}
 	}).id}
 	if !slices.Contains(steps, "checkpoint") {
 		steps = then(steps, "checkpoint")
@@ -420,6 +436,20 @@ func TestNoChangeOfFormLosesContent(t *testing.T) {
 				t.Errorf("%s after\n%s", bad.what, strings.Join(then(start, bad.steps...), "\n"))
 			}
 		})
+	}
+}
+
+// TestNoEarlyErasureOfShardsLosesContent begins where the fence lets a node erase shards that still have valid receipts.
+func TestNoEarlyErasureOfShardsLosesContent(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	s := newFormSearch(t, formBug{})
+	s.short = true
+	start := then(formPrepared, "the lag of the fence", "set ring", "report on a", "report on b", "report on c", "erase pair 0 on a")
+	bad, worlds := explore(s.startForms(start), formSearchDepth, s.stepForms, s.brokenForm)
+	t.Logf("%d worlds, %d states of the metadata", worlds, len(s.states))
+	if bad != nil {
+		t.Errorf("%s after\n%s", bad.what, strings.Join(then(start, bad.steps...), "\n"))
 	}
 }
 

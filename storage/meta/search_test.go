@@ -137,6 +137,7 @@ func (s *search) blank() *searchState {
 		st = s.must(st, "level", func(t *tx) {
 			t.newest = Level8
 			t.raiseLevel(Header{}, RaiseLevel{Level: Level8, Members: searchIDs[:]})
+			t.setSettings(Header{}, SetSettings{Patch: SettingsPatch{Copies: new(2)}})
 		})
 		return s.must(st, "grace", s.setGrace(3600))
 	}
