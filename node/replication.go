@@ -167,6 +167,7 @@ func (n *Node) erasureConditions() replica.Conditions {
 		Grace:        n.fsm.Settings().DeletionGraceSeconds * 1000,
 		RingChanged:  n.fsm.RingChangedAt(),
 		Rebalancing:  next != nil,
+		Coding:       n.fsm.Settings().ErasureCoding.Scheme(),
 		ShortOfSpace: health.IsShortOfSpace(n.monitor.LastStatuses()[n.view.SelfID()]),
 	}
 }

@@ -278,6 +278,8 @@ type Status struct {
 	Coder     CoderStatus `cbor:"113,keyasint,omitzero"`
 	Leftovers Leftovers   `cbor:"114,keyasint,omitzero"`
 
+	CompactionNeeds int64 `cbor:"115,keyasint,omitempty"` // the free bytes without which erased small blobs keep their space
+
 	SecretPlace SecretPlace   `cbor:"120,keyasint,omitempty"`
 	Secrets     SecretsStatus `cbor:"121,keyasint,omitzero"`
 

@@ -97,6 +97,9 @@ func NameVolumes(reasons []Reason, statuses map[storage.NodeID]peer.Status) {
 			if isNamed && st.Leftovers.Blobs > 0 {
 				r.Text += fmt.Sprintf("; it erases %s of leftovers as soon as all owners confirm their copies", formatBytes(st.Leftovers.Bytes))
 			}
+			if isNamed && lack.dataDir && st.CompactionNeeds > 0 {
+				r.Text += fmt.Sprintf("; its erased small blobs keep their space until %s are free for a compaction", formatBytes(st.CompactionNeeds))
+			}
 		}
 	}
 }

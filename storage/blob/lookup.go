@@ -19,10 +19,11 @@ func (s *Store) Stat(cid storage.CID) (storage.BlobInfo, bool, error) {
 }
 
 // CheckCopy is like Stat, but also checks that a blob on a drive still has its file. Other nodes
-// erase their copies on this answer, so an index row alone is not enough (invariant I13).
+// erase their copies on this answer, so an index row alone is not enough (invariant I13). Neither are the rows of a
+// small blob, which are visible before their sync; their writer holds the lock until then.
 func (s *Store) CheckCopy(cid storage.CID) (storage.BlobInfo, bool, error) {
 	c, ok, err := s.readCopyState(cid)
-	if err == nil && ok && c.place != inDatabase {
+	if err == nil && ok && (c.place != inDatabase || s.IsSmall(cid)) {
 		defer s.locks.lock(cid)()
 		c, ok, err = s.readCopyStateAndCheckFile(cid)
 	}

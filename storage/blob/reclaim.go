@@ -15,7 +15,7 @@ import (
 const (
 	garbageShare   = 4 // garbage must reach 1/4 of the live bytes, which bounds write amplification
 	garbageMin     = 16 << 20
-	garbageMinFull = 1 << 20  // replaces both thresholds on a volume that is nearly full
+	garbageMinFull = 1 << 20  // replaces both thresholds on a volume that is nearly full, or has less room than garbage
 	nearlyFull     = 64 << 20 // free bytes above the floor
 
 	// A compaction deletes its input only when its output is complete, so it needs free space.
@@ -28,7 +28,8 @@ const (
 // makes Reclaim measure the tables again.
 type garbage struct {
 	bytes  atomic.Int64
-	erased atomic.Bool // a small blob was erased since Reclaim last looked
+	needs  atomic.Int64 // see CompactionNeeds
+	erased atomic.Bool  // a small blob was erased since Reclaim last looked
 
 	// Only Reclaim uses these fields.
 	measured  bool
@@ -40,6 +41,9 @@ type garbage struct {
 
 // GarbageBytes returns the disk space that erased small blobs still occupy, as [Store.Reclaim] last estimated it.
 func (s *Store) GarbageBytes() int64 { return s.garbage.bytes.Load() }
+
+// CompactionNeeds returns the free bytes for which [Store.Reclaim] is waiting, or 0.
+func (s *Store) CompactionNeeds() int64 { return s.garbage.needs.Load() }
 
 // Reclaim frees the disk space of erased small blobs if there is enough to free. The bool reports
 // whether there was enough. Erasing only marks rows as deleted. Without Reclaim, Pebble frees the
@@ -66,13 +70,15 @@ func (s *Store) Reclaim(ctx context.Context) (bool, error) {
 		return false, storage.E(op, storage.KindInternal, err)
 	}
 	threshold := max(garbageMin, g.live/garbageShare)
-	if full {
+	if exceedsRoom := s.space.checkSpaceFor(g.bytes.Load()) != nil; full || exceedsRoom {
 		threshold = garbageMinFull
 	}
+	g.needs.Store(0)
 	if g.compacted || g.bytes.Load() < threshold {
 		return false, nil
 	}
 	if need := min(g.live, stepRoom); !s.hasFreeBytes(need) {
+		g.needs.Store(need)
 		return true, storage.E(op, storage.KindFull, fmt.Errorf("the compaction needs %d bytes of free space: delete large objects or other files first", need))
 	}
 	err := s.compactSmallBlobs(ctx)

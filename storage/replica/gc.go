@@ -44,6 +44,9 @@ type collector struct {
 	// erased because of stale metadata after this node has reported having it for a ring change.
 	running *semaphore.Weighted
 
+	// reads limits the blobs that witnesses read for this node, because a read's timeout includes the wait for the others.
+	reads *semaphore.Weighted
+
 	kick      chan struct{} // a full collection is requested
 	condemned queue
 	listing   listingTime
@@ -57,6 +60,7 @@ type collector struct {
 func newCollector() *collector {
 	return &collector{
 		kick: make(chan struct{}, 1), condemned: newQueue(0), running: semaphore.NewWeighted(erasuresAll),
+		reads:  semaphore.NewWeighted(erasersMax),
 		erases: rate.NewLimiter(erasesPerSecond, erasesPerSecond), asks: rate.NewLimiter(asksPerSecond, asksPerSecond),
 	}
 }
@@ -174,9 +178,7 @@ func (r *Replicator) eraseCondemnedBlobs(ctx context.Context, batch []queued) {
 // eraseCondemnedBlob also gets the blobs of a form that was just replaced. Those stay, as leftovers.
 func (r *Replicator) eraseCondemnedBlob(ctx context.Context, cid storage.CID) error {
 	return r.withStanding(cid, func(held storage.BlobInfo, s storage.Standing) error {
-		if s.IsLeftover() {
-			r.collector.leftovers.addNew(held, s)
-		}
+		r.collector.leftovers.addNew(held, s)
 		return r.eraseIfUnneeded(ctx, held, s)
 	})
 }
@@ -217,11 +219,9 @@ func (r *Replicator) CollectGarbage(ctx context.Context) error {
 
 // collectAfter is CollectGarbage for the collection that follows `last`.
 func (r *Replicator) collectAfter(ctx context.Context, last collection) (collection, error) {
-	now := r.conditions()
-	c := collection{Conditions: now, began: time.Now(), hurried: last.mustHurry(now)}
-	before := r.ErasedTotals(storage.FateMoved)
+	c := last.next(r.conditions())
 	r.collector.listing.reset()
-	r.collector.leftovers.begin(before)
+	r.collector.leftovers.begin(r.ErasedTotals(storage.FateMoved), c.willHurryOn())
 	r.collector.asks.SetLimit(rate.Limit(asksPerSecond * c.pace()))
 	defer r.collector.asks.SetLimit(asksPerSecond)
 
@@ -229,9 +229,10 @@ func (r *Replicator) collectAfter(ctx context.Context, last collection) (collect
 	border := r.o.Owner.store.BeforeLargeBlobs()
 	err := errors.Join(r.collectRange(ctx, c, border, nil), r.collectRange(ctx, c, nil, border), ctx.Err())
 
-	r.collector.leftovers.finish()
+	if err == nil {
+		r.collector.leftovers.finish()
+	}
 	c.ended = time.Now()
-	c.futile = r.ErasedTotals(storage.FateMoved) == before
 	return c, err
 }
 
@@ -274,9 +275,7 @@ func (r *Replicator) garbageCollectPage(ctx context.Context, c collection, page 
 	var g errgroup.Group
 	g.SetLimit(erasersMax * c.pace())
 	for i, s := range standings {
-		if s.IsLeftover() {
-			r.collector.leftovers.addFound(page[i], s)
-		}
+		r.collector.leftovers.addFound(page[i], s)
 		s.ShortOfSpace = c.hurried
 		if s.Fate(page[i]) != storage.FateKeep {
 			g.Go(func() error { return r.withStanding(page[i].CID, erase) })

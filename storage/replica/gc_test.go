@@ -165,6 +165,7 @@ func TestMovedNeedsGoodCopies(t *testing.T) {
 		c.mustCollect()
 		c.mustHold(cid, "n1", "n2", "n3", "n4")
 		c.set("n3", fault{})
+		time.Sleep(silentFor)
 		if err := c.nodes["n4"].store.Close(); err != nil {
 			t.Fatal(err)
 		}

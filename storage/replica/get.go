@@ -124,6 +124,7 @@ type get struct {
 	end       int64
 	located   []storage.NodeID // the nodes to ask instead of the owners, if any
 	holders   []storage.NodeID // other nodes that were not asked yet
+	listed    []storage.NodeID // all owners that have been in holders
 	skipped   []storage.NodeID // other nodes that were skipped after othersAfter
 	askedAll  bool             // every holder was asked one time: now firstByteTimeout applies
 	rechecked bool             // this node has hashed its quarantined file again
@@ -208,9 +209,11 @@ func (g *get) chooseNextNode() bool {
 		g.from = self
 		return true
 	case self:
-		if g.holders = slices.DeleteFunc(slices.Clone(g.located), func(id storage.NodeID) bool { return id == self }); g.located == nil {
-			g.holders = g.r.peersToReadFrom(g.cid)
-		}
+		g.holders = slices.DeleteFunc(slices.Clone(g.located), func(id storage.NodeID) bool { return id == self })
+		g.listed = nil
+	}
+	if len(g.holders) == 0 && g.located == nil {
+		g.listNewOwners()
 	}
 	if len(g.holders) == 0 {
 		g.holders, g.skipped = g.skipped, nil
@@ -221,6 +224,14 @@ func (g *get) chooseNextNode() bool {
 	}
 	g.from, g.holders = g.holders[0], g.holders[1:]
 	return true
+}
+
+// listNewOwners makes holders of the owners that the read does not know yet. A long read can outlast a rebalance, and
+// the copies of all former owners.
+func (g *get) listNewOwners() {
+	isListed := func(id storage.NodeID) bool { return slices.Contains(g.listed, id) }
+	g.holders = slices.DeleteFunc(g.r.peersToReadFrom(g.cid), isListed)
+	g.listed = append(g.listed, g.holders...)
 }
 
 func (g *get) openOnNode(id storage.NodeID) (storage.PieceReader, error) {

@@ -13,7 +13,10 @@ import (
 
 const (
 	conditionsEvery = time.Second
-	futilePause     = 5 * time.Second // the shortest pause after a collection in which no leftover could be erased
+
+	// A node that is short of space retries the leftovers that an owner has not confirmed. The pause doubles each time.
+	retryLeftoversFirst = 2 * time.Second
+	retryDoublingsMax   = 5
 )
 
 // Conditions are the facts about the cluster and the node that can make leftovers due. Times are the cluster's
@@ -23,6 +26,7 @@ type Conditions struct {
 	Grace       int64 // the deletion grace period in milliseconds
 	RingChanged int64 // when the current or the next ring last changed
 	Rebalancing bool
+	Coding      storage.Scheme // the setting erasure_coding
 
 	ShortOfSpace bool
 }
@@ -40,7 +44,16 @@ type collection struct {
 
 	began, ended time.Time
 	hurried      bool // it did not wait for the grace period of leftovers
-	futile       bool // it erased no leftover
+	retries      int  // hurried collections since the ring has last changed, before this one
+}
+
+// next returns the collection that begins now, after c.
+func (c collection) next(now Conditions) collection {
+	next := collection{Conditions: now, began: time.Now(), hurried: c.mustHurry(now)}
+	if c.hurried && now.RingChanged == c.RingChanged {
+		next.retries = c.retries + 1
+	}
+	return next
 }
 
 // pace returns the factor by which the collection may exceed the usual limits.
@@ -51,17 +64,18 @@ func (c collection) pace() int {
 	return 1
 }
 
-// mustHurry reports whether the collection after c erases leftovers early. A node that was short of space during a
-// rebalance continues until that has finished, or it would hover at the limit.
-func (c collection) mustHurry(now Conditions) bool {
-	return now.ShortOfSpace || c.hurried && c.Rebalancing
-}
+// mustHurry reports whether the collection after c erases leftovers early.
+func (c collection) mustHurry(now Conditions) bool { return now.ShortOfSpace || c.willHurryOn() }
+
+// willHurryOn reports whether the node was short of space during a rebalance. It then hurries until that has finished,
+// or it would hover at the limit.
+func (c collection) willHurryOn() bool { return c.hurried && c.Rebalancing }
 
 // pauseFor reports whether the present conditions call for a collection, and how long after the end of c.
 func (c collection) pauseFor(now Conditions, left Leftovers, listing *listingTime) (pause time.Duration, isNeeded bool) {
 	hasRingChanged := now.RingChanged != c.RingChanged
 	needsRoom := c.mustHurry(now) && (hasRingChanged || left.Blobs > 0)
-	wouldRepeat := c.hurried && c.futile && !hasRingChanged
+	isRetry := c.hurried && !hasRingChanged
 
 	due := left.Since + now.Grace
 	haveBecomeDue := c.Now < due && due <= now.Now
@@ -70,11 +84,15 @@ func (c collection) pauseFor(now Conditions, left Leftovers, listing *listingTim
 	switch {
 	case c.began.IsZero():
 		return 0, false
-	case now.Grace < c.Grace, needsRoom && !wouldRepeat:
+	case now.Grace < c.Grace, needsRoom && !isRetry:
 		return listing.pause(urgentPauseFactor, 0), true
 	case needsRoom:
-		return listing.pause(pendingPauseFactor, max(futilePause, c.ended.Sub(c.began))), true
-	case hasRingChanged, mayBeDue:
+		backoff := retryLeftoversFirst << min(c.retries, retryDoublingsMax)
+		if c.retries > 0 { // the first collection took long because it erased much
+			backoff = max(backoff, urgentPauseFactor*c.ended.Sub(c.began))
+		}
+		return listing.pause(pendingPauseFactor, backoff), true
+	case hasRingChanged, mayBeDue, now.Coding != c.Coding:
 		return listing.pause(pendingPauseFactor, 0), true
 	}
 	return 0, false
@@ -84,9 +102,14 @@ func (c collection) pauseFor(now Conditions, left Leftovers, listing *listingTim
 type Leftovers struct {
 	Blobs, Bytes int64
 	Since        int64 // the running time at which the last of their grace periods began
+	Hurried      bool  // they do not wait for that, even if the node is no longer short of space
 }
 
+// add counts a copy if it is a leftover that is to go.
 func (l *Leftovers) add(held storage.BlobInfo, s storage.Standing) {
+	if !s.IsLeftover() || s.Fallback {
+		return
+	}
 	l.Blobs++
 	l.Bytes += held.CID.Size()
 	l.Since = max(l.Since, s.Changed, held.Time)
@@ -98,26 +121,37 @@ type leftoverTally struct {
 	erased Erased // the node's total when the collection began
 }
 
+// remaining returns what is left when the node has erased this much in total.
+func (t leftoverTally) remaining(erased Erased) Leftovers {
+	left := t.found
+	left.Blobs -= erased.Blobs - t.erased.Blobs
+	left.Bytes -= erased.Bytes - t.erased.Bytes
+	if left.Blobs <= 0 || left.Bytes <= 0 {
+		return Leftovers{}
+	}
+	return left
+}
+
 // leftoverCount keeps the last complete tally while a collection makes the next.
 type leftoverCount struct {
 	mu         sync.Mutex // protects the fields below
 	last, next leftoverTally
 }
 
-func (c *leftoverCount) begin(erased Erased) {
+func (c *leftoverCount) begin(erased Erased, hurried bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.next = leftoverTally{erased: erased}
+	c.next = leftoverTally{found: Leftovers{Hurried: hurried}, erased: erased}
 }
 
-// addFound counts a leftover that the running collection has listed.
+// addFound counts a copy that the running collection has listed.
 func (c *leftoverCount) addFound(held storage.BlobInfo, s storage.Standing) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.next.found.add(held, s)
 }
 
-// addNew counts a copy that has just become a leftover. A running collection may count it again, and the next one corrects that.
+// addNew counts a copy that may just have become a leftover. A running collection may count it again, and the next one corrects that.
 func (c *leftoverCount) addNew(held storage.BlobInfo, s storage.Standing) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -131,18 +165,17 @@ func (c *leftoverCount) finish() {
 	c.last = c.next
 }
 
-// Leftovers returns the leftovers that the last collection has found, without those that were erased since.
+// Leftovers returns the leftovers that the last complete collection has found, or the present one if it has found
+// more, without those that were erased since.
 func (r *Replicator) Leftovers() Leftovers {
 	c := &r.collector.leftovers
 	c.mu.Lock()
 	defer c.mu.Unlock()
 
 	erased := r.ErasedTotals(storage.FateMoved)
-	left := c.last.found
-	left.Blobs -= erased.Blobs - c.last.erased.Blobs
-	left.Bytes -= erased.Bytes - c.last.erased.Bytes
-	if left.Blobs <= 0 || left.Bytes <= 0 {
-		return Leftovers{}
+	last, next := c.last.remaining(erased), c.next.remaining(erased)
+	if next.Blobs > last.Blobs {
+		return next
 	}
-	return left
+	return last
 }

@@ -1,7 +1,9 @@
 package replica
 
 import (
+	"bytes"
 	"context"
+	"io"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -83,11 +85,11 @@ func TestShortageErasesOnlyConfirmedLeftovers(t *testing.T) {
 		c.mustHaveLeftovers("while an owner is down", 3, 4000+largeBytes)
 
 		c.set("n2", fault{})
-		time.Sleep(silentFor)
+		time.Sleep(time.Minute)
 		c.mustHaveLeftovers("while an owner lacks one", 1, 3000)
 
 		c.keep(content(3, 3000), "n4")
-		c.after(func(*Conditions) {})
+		time.Sleep(retryLeftoversFirst<<retryDoublingsMax + conditionsEvery)
 		c.mustHaveLeftovers("when all have confirmed", 0, 0)
 	})
 }
@@ -141,8 +143,9 @@ func TestPauseBeforeTheNextCollection(t *testing.T) {
 		"the same without leftovers":     {func() { now.Now, left = now.Now+50, Leftovers{} }, never},
 		"short of space":                 {func() { now.ShortOfSpace = true }, urgent},
 		"short of space, no leftovers":   {func() { now.ShortOfSpace, left = true, Leftovers{} }, never},
-		"short of space, none confirmed": {func() { now.ShortOfSpace, last.hurried, last.futile = true, true, true }, pending},
-		"the same, and partitions moved": {func() { now.ShortOfSpace, last.hurried, last.futile, now.RingChanged = true, true, true, 1 }, urgent},
+		"short of space, none confirmed": {func() { now.ShortOfSpace, last.hurried = true, true }, pending},
+		"short of space for long":        {func() { now.ShortOfSpace, last.hurried, last.retries = true, true, 99 }, 64 * time.Second},
+		"the same, and partitions moved": {func() { now.ShortOfSpace, last.hurried, now.RingChanged = true, true, 1 }, urgent},
 		"there has been no collection":   {func() { now.ShortOfSpace, last = true, collection{} }, never},
 	} {
 		now = Conditions{Now: 1000, Grace: 100}
@@ -158,4 +161,23 @@ func TestPauseBeforeTheNextCollection(t *testing.T) {
 			t.Errorf("%s: %v, want %v", name, got, tt.want)
 		}
 	}
+}
+
+func TestLongReadFindsTheNewOwners(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 3)
+		b := content(1, 4*largeBytes)
+		cid := c.keep(b, "n2", "n3")
+		c.setRings(ringOf(1, "n2"), nil)
+		c.set("n2", fault{stallAt: largeBytes})
+		r, err := c.r.OpenBlob(t.Context(), cid, 0, -1)
+		c.must(err)
+		defer r.Close()
+
+		c.setRings(ringOf(2, "n3"), nil)
+		if got, err := io.ReadAll(r); err != nil || !bytes.Equal(got, b) {
+			t.Errorf("%d of %d bytes: %v", len(got), len(b), err)
+		}
+	})
 }

@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,7 +14,7 @@ import (
 // Limits and times of asking witnesses; see [storage.Witness].
 const (
 	askTimeout = 5 * time.Second
-	silentFor  = 30 * time.Second // after a timeout, further questions to that node would only delay those to the others
+	silentFor  = 10 * time.Second // further questions to a node that has not responded would only delay the other leftovers
 	// A check may take checkTimeout, plus checkSlowness times as long as reading the blob at the rate limit, or at
 	// checkRateMax. It waits for those that other nodes have asked for.
 	checkTimeout  = 30 * time.Second
@@ -26,6 +27,9 @@ const (
 
 // areWitnessesGood reports whether there are witnesses, and each of them is a good copy.
 func (r *Replicator) areWitnessesGood(ctx context.Context, witnesses []storage.Witness) bool {
+	if slices.ContainsFunc(witnesses, r.collector.silent.has) {
+		return false
+	}
 	for _, w := range witnesses {
 		if err := r.collector.asks.Wait(ctx); err != nil || !r.isStored(ctx, w) {
 			return false
@@ -40,20 +44,18 @@ func (r *Replicator) isStored(ctx context.Context, w storage.Witness) bool {
 		copied, held, err := r.o.Owner.store.CheckCopy(w.CID)
 		return err == nil && held && !copied.Corrupt
 	}
-	if r.collector.silent.has(w.Node) {
-		return false
-	}
 
 	asking, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	copied, held, err := r.o.Peers.StatBlob(asking, w.Node, w.CID)
-	if asking.Err() != nil && ctx.Err() == nil {
+	isUnreachable := asking.Err() != nil || storage.KindOf(err) == storage.KindUnavailable
+	if err != nil && isUnreachable && ctx.Err() == nil {
 		r.collector.silent.add(w.Node)
 	}
 	return err == nil && held && !copied.Corrupt
 }
 
-// silentWitnesses are the nodes that have let a question time out within silentFor.
+// silentWitnesses are the nodes that have not responded to a question within silentFor.
 type silentWitnesses struct {
 	mu    sync.Mutex // protects since
 	since map[storage.NodeID]time.Time
@@ -68,10 +70,10 @@ func (s *silentWitnesses) add(id storage.NodeID) {
 	s.since[id] = time.Now()
 }
 
-func (s *silentWitnesses) has(id storage.NodeID) bool {
+func (s *silentWitnesses) has(w storage.Witness) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	since, wasSilent := s.since[id]
+	since, wasSilent := s.since[w.Node]
 	return wasSilent && time.Since(since) < silentFor
 }
 
@@ -82,13 +84,22 @@ func (r *Replicator) mayGiveUp(ctx context.Context, s storage.Standing) bool {
 	if !r.areWitnessesGood(ctx, s.Witnesses) {
 		return false
 	}
-	mustRead := s.Replaced || len(s.Witnesses) == 1
-	for i := 0; mustRead && i < len(s.Witnesses); i++ {
-		if !r.isIntact(ctx, s.Witnesses[i]) {
-			return false
-		}
+	if mustRead := s.Replaced || len(s.Witnesses) == 1; !mustRead {
+		return true
 	}
-	return true
+
+	// A read can take minutes, and can succeed from a cache or a spare file, so the witnesses confirm their copies again.
+	return r.areWitnessesIntact(ctx, s.Witnesses) && r.areWitnessesGood(ctx, s.Witnesses)
+}
+
+// areWitnessesIntact makes each witness read its blob.
+func (r *Replicator) areWitnessesIntact(ctx context.Context, witnesses []storage.Witness) bool {
+	if r.collector.reads.Acquire(ctx, 1) != nil {
+		return false
+	}
+	defer r.collector.reads.Release(1)
+
+	return !slices.ContainsFunc(witnesses, func(w storage.Witness) bool { return !r.isIntact(ctx, w) })
 }
 
 // isIntact makes a node, which may be this one, read a blob.
@@ -110,7 +121,7 @@ type checks struct {
 	turn  chan struct{} // has an element during a check; protects passed
 	bytes atomic.Int64
 
-	passed map[storage.CID]time.Time
+	passed map[storage.BlobInfo]time.Time // a copy that was erased and stored again has another mark
 }
 
 // CheckBlob returns nil if all of this node's copy of a blob has passed its checksums within checkedFor. If necessary it
@@ -123,7 +134,12 @@ func (r *Replicator) CheckBlob(ctx context.Context, cid storage.CID) error {
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
-	if at, ok := c.passed[cid]; ok && time.Since(at) < checkedFor {
+	copied, _, err := r.o.Owner.store.Stat(cid)
+	if err != nil {
+		return err
+	}
+	copied.CID = cid // also if only a spare file has it
+	if at, ok := c.passed[copied]; ok && time.Since(at) < checkedFor {
 		return nil
 	}
 	own, err := r.o.Owner.store.Open(ctx, cid, 0, -1)
@@ -136,8 +152,8 @@ func (r *Replicator) CheckBlob(ctx context.Context, cid storage.CID) error {
 		return err
 	}
 	if c.passed == nil || len(c.passed) >= checkedMax {
-		c.passed = map[storage.CID]time.Time{}
+		c.passed = map[storage.BlobInfo]time.Time{}
 	}
-	c.passed[cid] = time.Now()
+	c.passed[copied] = time.Now()
 	return nil
 }

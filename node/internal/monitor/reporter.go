@@ -148,6 +148,7 @@ func (sr *Reporter) Status() peer.Status {
 		st.CertificateFault = sr.certs.LoadError()
 	}
 
+	st.CompactionNeeds = sr.store.CompactionNeeds()
 	st.BallastOut = sr.ballast.IsReleased()
 	st.DiskSlow = sr.slow.CountRecent() + sr.logWrites.CountSlow()
 	st.LogWrite = sr.logWrites.HighDuration().Microseconds()
@@ -200,11 +201,12 @@ func (sr *Reporter) Status() peer.Status {
 
 func (sr *Reporter) reportLeftovers() peer.Leftovers {
 	left := sr.replicas.Leftovers()
-	if left.Blobs == 0 {
-		return peer.Leftovers{}
+	st := peer.Leftovers{Blobs: left.Blobs, Bytes: left.Bytes}
+	if left.Blobs > 0 && !left.Hurried {
+		due := left.Since + sr.view.FSM.Settings().DeletionGraceSeconds*1000
+		st.WaitMillis = max(due-sr.clock.MonotonicMillis(), 0)
 	}
-	due := left.Since + sr.view.FSM.Settings().DeletionGraceSeconds*1000
-	return peer.Leftovers{Blobs: left.Blobs, Bytes: left.Bytes, WaitMillis: max(due-sr.clock.MonotonicMillis(), 0)}
+	return st
 }
 
 // ReportCoder converts the coder's status to the form that peers exchange.
