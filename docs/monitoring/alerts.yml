@@ -9,6 +9,12 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} is unreachable."}
+      # The other members notice a dead one even if it is not among the targets.
+      - alert: RingbinMemberDown
+        expr: max by (job) (ringbin_health_reason{code="node_down"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations: {summary: "A member of {{ $labels.job }} does not respond to the others."}
       - alert: RingbinNodeNotReady
         expr: ringbin_ready == 0
         for: 10m

@@ -9,6 +9,7 @@ tests:
       - {values: 0x1500, series: 'ringbin_raft_is_leader{job="ringbin"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="secret_differs"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="no_room"}'}
+      - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="node_down"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="certificate_ends"}'}
       - {values: 1x1500, series: 'ringbin_health_reason{job="ringbin", code="backup_old"}'}
       - {values: 1x1500, series: 'ringbin_replica_lost_blobs{job="ringbin"}'}
@@ -53,6 +54,7 @@ tests:
         eval_time: 25h
         exp_samples:
           - {value: 1, labels: '{alertname="RingbinNodeDown"}'}
+          - {value: 1, labels: '{alertname="RingbinMemberDown"}'}
           - {value: 1, labels: '{alertname="RingbinNoLeader"}'}
           - {value: 1, labels: '{alertname="RingbinSecretDiffers"}'}
           - {value: 1, labels: '{alertname="RingbinSecretFileLost"}'}
@@ -87,6 +89,17 @@ tests:
           - {value: 1, labels: '{alertname="RingbinShardsShareDrive"}'}
           - {value: 1, labels: '{alertname="RingbinCodingStalled"}'}
           - {value: 1, labels: '{alertname="RingbinRebalanceBlocked"}'}
+
+  - name: a member that Prometheus does not scrape has died
+    interval: 1m
+    input_series:
+      - {values: 1x20, series: 'up{job="ringbin", instance="a"}'}
+      - {values: 1x20, series: 'ringbin_health_reason{job="ringbin", instance="a", code="node_down"}'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {value: 1, labels: '{alertname="RingbinMemberDown"}'}
 
   - name: a disk that fills by 1 % a day is three days from its minimum of 5 %
     interval: 1m
