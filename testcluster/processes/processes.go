@@ -25,6 +25,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ringbin/cluster"
+	"ringbin/cluster/layout"
 	"ringbin/node/offline"
 	"ringbin/node/service/operations"
 	"ringbin/storage"
@@ -514,10 +515,17 @@ func (p *Cluster) unconvergedReason() string {
 	if len(s.Nodes) != len(p.procs) {
 		return fmt.Sprintf("%d nodes", len(s.Nodes))
 	}
+	voters := 0
 	for _, m := range s.Nodes {
-		if !m.Alive || !m.Voter || m.Missing != 0 || m.Applied != s.Nodes[0].Applied {
+		if m.Voter {
+			voters++
+		}
+		if !m.Alive || m.Missing != 0 || m.Applied != s.Nodes[0].Applied {
 			return fmt.Sprintf("%+v, and %s has applied %d", m, s.Nodes[0].ID, s.Nodes[0].Applied)
 		}
+	}
+	if voters < layout.VoterTarget(len(s.Nodes)) {
+		return fmt.Sprintf("%d voters", voters)
 	}
 	for i := range p.procs {
 		if p.process(i).cmd != nil && !p.isSettled(i) {

@@ -2,6 +2,7 @@ package processes
 
 import (
 	"os"
+	"strings"
 
 	"ringbin/testcluster/testenv"
 )
@@ -28,6 +29,11 @@ func (p *Cluster) Join(bin string, flags ...string) int {
 	i := len(p.procs)
 	p.addNode(bin, testenv.FreeAddr(p.tb), Options{})
 	p.process(i).args = append(p.process(i).args, flags...)
+	for _, flag := range flags {
+		if dir, found := strings.CutPrefix(flag, "--data-dir="); found {
+			p.process(i).dir = dir
+		}
+	}
 	p.Start(i)
 	return i
 }

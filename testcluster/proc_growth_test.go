@@ -1,0 +1,168 @@
+//go:build !quick
+
+package testcluster_test
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"ringbin/node/service/operations"
+	"ringbin/testcluster/processes"
+	"ringbin/testcluster/testenv"
+	"ringbin/testcluster/wait"
+)
+
+// fullVolumes describes three nodes whose volumes are filled until uploads fail.
+type fullVolumes struct {
+	name          string
+	size          int    // of each upload
+	floor         string // "": 16MiB
+	drives, coded bool
+	noByteFree    bool // another file then takes the minimum free space too
+}
+
+// TestAddedNodesRelieveFullVolumes adds nodes to real processes on full volumes, with the default grace period. All
+// uploads must then succeed without a further command. RINGBIN_GROWTHS, with any value, selects all setups.
+func TestAddedNodesRelieveFullVolumes(t *testing.T) {
+	testenv.Long(t)
+	runBesideOthers(t)
+	bin := processes.Build(t)
+	setups := []fullVolumes{
+		{name: "no byte free", size: 2 << 20, noByteFree: true},
+		{name: "large blobs", size: 2 << 20},
+		{name: "small blobs", size: 60_000, floor: "160MiB"},
+		{name: "drives", size: 2 << 20, drives: true, noByteFree: true},
+		{name: "coding", size: 3 << 20, coded: true},
+		{name: "drives and coding", size: 3 << 20, drives: true, coded: true, noByteFree: true},
+	}
+	sizes := []int{4, 6}
+	if os.Getenv("RINGBIN_GROWTHS") == "" {
+		setups, sizes = setups[:1], sizes[:1]
+	}
+
+	for _, setup := range setups {
+		for _, nodes := range sizes {
+			t.Run(fmt.Sprintf("%s, 3 to %d", setup.name, nodes), func(t *testing.T) {
+				(&fullCluster{fullVolumes: setup, t: t, bin: bin}).growTo(nodes)
+			})
+		}
+	}
+}
+
+type fullCluster struct {
+	fullVolumes
+
+	t       *testing.T
+	bin     string
+	p       *processes.Cluster
+	key     string
+	volumes []string // those with the content, by node
+	uploads uint64
+}
+
+// newVolumes mounts the volumes of one more node, and returns its flags.
+func (c *fullCluster) newVolumes() (dataDir string, flags []string) {
+	volume := testenv.SmallDisk(c.t, tinyDiskBytes)
+	c.volumes = append(c.volumes, volume)
+	flags = []string{"--free-floor-bytes=" + cmp.Or(c.floor, "16MiB"), "--ballast-bytes=4MiB"}
+	if !c.drives {
+		return filepath.Join(volume, "data"), flags
+	}
+
+	if out, err := exec.CommandContext(c.t.Context(), c.bin, "drive", "add", volume).CombinedOutput(); err != nil {
+		c.t.Fatalf("drive add: %v: %s", err, out)
+	}
+	return filepath.Join(c.t.TempDir(), "data"), append(flags, "--drive="+volume)
+}
+
+func (c *fullCluster) growTo(nodes int) {
+	var dataDirs [3]string
+	var flags [3][]string
+	for i := range 3 {
+		dataDirs[i], flags[i] = c.newVolumes()
+	}
+	c.p = processes.Start(c.t, c.bin, 3, processes.Options{
+		DataDir: func(i int) string { return dataDirs[i] },
+		Args:    func(i int) []string { return flags[i] },
+	})
+	c.key = c.p.Account(100_000_000)
+	c.fill()
+	stored := c.uploads
+
+	began := time.Now()
+	for c.p.Len() < nodes {
+		dataDir, flags := c.newVolumes()
+		c.p.Join(c.bin, append(flags, "--data-dir="+dataDir)...)
+	}
+	c.p.WaitReady()
+	wait.For(c.t, 3*time.Minute, "the end of the rebalance and of the leftovers", func() bool {
+		st, err := c.p.Status(0)
+		isUnrelieved := func(m operations.MemberStatus) bool {
+			return m.Partitions == 0 || m.Partitions == 1024 || m.Leftovers != nil
+		}
+		return err == nil && len(st.Nodes) == nodes && st.NextRing == 0 && !slices.ContainsFunc(st.Nodes, isUnrelieved)
+	})
+	wait.For(c.t, time.Minute, "five uploads in a row", func() bool { return c.upload(5) })
+	c.t.Logf("%d uploads had filled the volumes; uploads succeed again %v after the first node was added", stored, time.Since(began).Round(time.Second))
+
+	c.p.Forget(c.key)
+	c.p.Check()
+	stopProcesses(c.p)
+}
+
+// upload reports whether n uploads through all nodes in turn succeed.
+func (c *fullCluster) upload(n int) bool {
+	for range n {
+		c.uploads++
+		_, a, err := c.p.Client(int(c.uploads)%c.p.Len(), c.key).Put(content(c.uploads, c.size), 30)
+		if a.Status == http.StatusInsufficientStorage {
+			return false
+		}
+		if err != nil {
+			c.t.Fatalf("upload: %v", err)
+		}
+	}
+	return true
+}
+
+func (c *fullCluster) fill() {
+	if c.coded {
+		c.storeCodedContent()
+	}
+	for c.upload(1) {
+		if c.uploads%4 == 0 && c.size > 1<<20 {
+			time.Sleep(250 * time.Millisecond) // a node measures its free space once a second
+		}
+	}
+	if !c.noByteFree {
+		return
+	}
+
+	for _, volume := range c.volumes {
+		if os.WriteFile(filepath.Join(volume, "another-file"), make([]byte, 32<<20), 0o600) == nil {
+			c.t.Fatalf("%s is not full", volume)
+		}
+	}
+}
+
+// storeCodedContent fills about half of the volumes with shards.
+func (c *fullCluster) storeCodedContent() {
+	c.p.Clients().Configure(0, `{"erasure_coding":"4+2","deletion_grace_seconds":2}`)
+	for range 4 {
+		if !c.upload(20) {
+			c.t.Fatal("the volumes are full before the conversion")
+		}
+		wait.For(c.t, 2*time.Minute, "the conversion", func() bool {
+			st, err := c.p.Status(0)
+			return err == nil && st.Coding != nil && st.Coding.ReplicaBytes == 0
+		})
+	}
+	c.p.Clients().Configure(0, `{"deletion_grace_seconds":86400}`)
+}
