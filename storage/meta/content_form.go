@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -131,7 +132,7 @@ func (t *tx) setForm(_ Header, c SetForm) none {
 		t.checkReceipts(name, c.Receipts, b)
 	}
 	for _, ring := range []*storage.Ring{t.cache.ring, t.cache.next} {
-		refuseIf(ring != nil && !ring.Protects(c.CID.Partition(), c.Scheme), storage.KindConflict, "ring_changed")
+		refuseIf(ring != nil && !ring.Protects(c.CID.Partition(), c.Scheme), storage.KindConflict, errcode.RingChanged)
 	}
 	t.changeForm(c.CID, &b, shards)
 	return none{}
@@ -202,7 +203,7 @@ func (t *tx) resetForms() {
 
 // requireShardPlaces refuses a new ring that would leave shards without an owner.
 func (t *tx) requireShardPlaces(r *storage.Ring) {
-	refuseIf(!r.HasShardPlaces() && hasCodedContent(t), storage.KindConflict, "ring_lacks_shards")
+	refuseIf(!r.HasShardPlaces() && hasCodedContent(t), storage.KindConflict, errcode.RingLacksShards)
 }
 
 // seekContent returns the content that a blob belongs to, and its record. The record is zero if there is none, and the

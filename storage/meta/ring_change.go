@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -139,13 +140,13 @@ func (t *tx) setRing(_ Header, c SetRing) none {
 	if t.cache.ring != nil {
 		from = t.cache.ring.Version
 	}
-	refuseIf(c.From != from || t.cache.next != nil || c.Ring.Version != from+1, storage.KindConflict, "ring_changed")
-	refuseIf(t.cache.ringStatus.Held, storage.KindConflict, "ring_held")
+	refuseIf(c.From != from || t.cache.next != nil || c.Ring.Version != from+1, storage.KindConflict, errcode.RingChanged)
+	refuseIf(t.cache.ringStatus.Held, storage.KindConflict, errcode.RingHeld)
 	checkRing(c.Ring)
 	t.requireShardPlaces(&c.Ring)
 	for _, n := range c.Ring.Nodes {
 		if known, ok := t.cache.nodes[n.ID]; !ok || known.Incarnation != n.Incarnation {
-			refuse(storage.KindConflict, "ring_names_stranger", nil)
+			refuse(storage.KindConflict, errcode.RingNamesStranger, nil)
 		}
 	}
 	name := singleNextRing
@@ -176,9 +177,9 @@ type PartitionsSynced struct {
 // enough of its new owners have copied is then assigned to them in the current ring.
 func (t *tx) recordPartitionsSynced(_ Header, c PartitionsSynced) Handover {
 	next := t.cache.next
-	refuseIf(next == nil || next.Version != c.Version, storage.KindConflict, "ring_changed")
+	refuseIf(next == nil || next.Version != c.Version, storage.KindConflict, errcode.RingChanged)
 	if n, ok := t.cache.nodes[c.Node]; !ok || n.Incarnation != c.Incarnation {
-		refuse(storage.KindConflict, "ring_names_stranger", nil)
+		refuse(storage.KindConflict, errcode.RingNamesStranger, nil)
 	}
 	refuseInvalidIf(len(c.Partitions) != 0 && len(c.Partitions) != partitionSetBytes, "partitions", "one bit for each partition")
 	if len(c.Partitions) > 0 {
@@ -333,7 +334,7 @@ type AbortRing struct {
 // So that version is never reused, and a late progress report for it can't count for a later ring.
 func (t *tx) abortRing(_ Header, c AbortRing) none {
 	next := t.cache.next
-	refuseIf(next == nil || next.Version != c.Version, storage.KindConflict, "ring_changed")
+	refuseIf(next == nil || next.Version != c.Version, storage.KindConflict, errcode.RingChanged)
 	t.abortNextRing()
 	t.recordRingChangeTime(nil)
 	t.reloadCache()

@@ -128,10 +128,10 @@ func (t *tx) checkEpoch(c NewEpoch) {
 			newest = max(newest, r.Version)
 		}
 	}
-	refuseIf(c.Ring.Version <= newest, storage.KindConflict, "ring_changed")
+	refuseIf(c.Ring.Version <= newest, storage.KindConflict, errcode.RingChanged)
 	checkRing(c.Ring)
 	n := c.Ring.Nodes
-	refuseIf(len(n) != 1 || n[0].ID != c.Node.ID || n[0].Incarnation != c.Node.Incarnation, storage.KindConflict, "ring_names_stranger")
+	refuseIf(len(n) != 1 || n[0].ID != c.Node.ID || n[0].Incarnation != c.Node.Incarnation, storage.KindConflict, errcode.RingNamesStranger)
 }
 
 // Epoch returns the current epoch, the period since the cluster's last disaster recovery ([NewEpoch]).

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/table"
 )
 
@@ -29,9 +30,9 @@ type syncedRecord struct {
 // it. When all nodes have reported, that ring becomes current.
 func (t *tx) recordRingSynced(_ Header, c RingSynced) none {
 	next := t.cache.next
-	refuseIf(next == nil || next.Version != c.Version, storage.KindConflict, "ring_changed")
+	refuseIf(next == nil || next.Version != c.Version, storage.KindConflict, errcode.RingChanged)
 	if n, ok := next.Node(c.Node); !ok || n.Incarnation != c.Incarnation {
-		refuse(storage.KindConflict, "ring_names_stranger", nil)
+		refuse(storage.KindConflict, errcode.RingNamesStranger, nil)
 	}
 	synced, _ := table.Get[syncedRecord](t, singletonKey(singleSynced))
 	if synced.Version != c.Version {
