@@ -154,7 +154,11 @@ func TestOperatorMessagesFitThePage(t *testing.T) {
 	c.submit(c.accountPage, "do=deposit&reference=INV-1&amount=20")
 	c.submit(c.accountPage, reverse+"21", "larger than the deposit")
 	c.submit(c.accountPage, reverse+"12.50")
-	c.submit(c.accountPage, reverse+"1", "$12.50 of this one")
+	c.submit(c.accountPage, reverse+"1", "$12.50 of this deposit")
+	c.wantText(c.get(c.accountPage, c.cookie), "partly reversed", "takes up to $7.50")
+	c.submit(c.accountPage, reverse+"1&refund_id=admin-page-1", "$1.00 of the $20.00")
+	c.submit(c.accountPage, reverse+"1&refund_id=admin-page-1", "already reversed")
+	c.submit(c.accountPage, reverse+"&refund_id=admin-page-2", "$6.50 of the $20.00")
 
 	c.submit("/admin/settings", "do=review&set.free_quota_bytes=100", "100 bytes")
 	c.wantText(c.get("/admin/api_logs?user_id=ann@example.com", c.cookie), "“User number” takes a value such as 123")

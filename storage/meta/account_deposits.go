@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"cmp"
 	"slices"
 
 	"ringbin/storage/table"
@@ -10,8 +11,11 @@ import (
 type PastDeposit struct {
 	Entry
 
-	Reversal Entry // zero if the deposit was not reversed
+	Reversals []Entry // oldest first
 }
+
+// RemainingCents returns the part of the deposit that was not reversed.
+func (d PastDeposit) RemainingCents() int64 { return d.AmountCents - sumCents(d.Reversals) }
 
 // countDeposit adds a deposit to its account's local index of deposits, so that listing them reads no charges.
 func countDeposit(account string, e Entry, add table.AddToCounter) {
@@ -30,8 +34,9 @@ func (f *FSM) Deposits(account, cursor string, limit int) (page []PastDeposit, n
 			abortDamagedIf(len(rest) <= indexBytes, "malformed key in the deposits of an account")
 			e, found := table.Get[Entry](r, key(tableEntries).str(string(rest[indexBytes:])))
 			abortDamagedIf(!found, "the deposits of an account name no entry")
-			reversal, _ := findPayment(r, EntryReversal, e.Reference)
-			return PastDeposit{e, reversal}
+			reversals := readReversals(r, e.Reference)
+			slices.SortStableFunc(reversals, func(a, b Entry) int { return cmp.Compare(a.Index, b.Index) })
+			return PastDeposit{e, reversals}
 		})
 	})
 	return page, next, total, err

@@ -17,7 +17,7 @@ type Entry struct {
 	Credit      string       `cbor:"3,keyasint"`
 	Kind        string       `cbor:"4,keyasint"`
 	AmountCents int64        `cbor:"5,keyasint"`           // always above 0
-	Reference   string       `cbor:"6,keyasint"`           // unique among the entries of this kind
+	Reference   string       `cbor:"6,keyasint"`           // with RefundID, unique among the entries of this kind
 	CID         *storage.CID `cbor:"7,keyasint,omitempty"` // content that was paid for
 	Days        int64        `cbor:"8,keyasint,omitempty"`
 	PriceCents  int64        `cbor:"9,keyasint,omitempty"` // price of one GiB for a month at that time
@@ -31,6 +31,9 @@ type Entry struct {
 	RequestedCents int64 `cbor:"21,keyasint,omitempty"`
 	// Renewal marks an extension that an automatic renewal made. From Level8 on.
 	Renewal bool `cbor:"22,keyasint,omitempty"`
+	// RefundID tells the reversals of one deposit apart, and Remainder marks one that asked for no amount. From Level8 on.
+	RefundID  string `cbor:"23,keyasint,omitempty"`
+	Remainder bool   `cbor:"24,keyasint,omitempty"`
 }
 
 // Kinds of entries. Clients see these names in the history of their account.
@@ -73,7 +76,7 @@ func (t *tx) postLedgerEntry(a *Account, e Entry) Entry {
 	id := key(tableEntries).str(e.ID)
 	unique := [][]byte{id}
 	if e.isPayment() {
-		unique = append(unique, depositKey(e.Kind, e.Reference))
+		unique = append(unique, e.paymentKey())
 	}
 	for _, k := range unique {
 		if table.Has(t, k) {
@@ -105,15 +108,33 @@ func (e Entry) isPayment() bool { return e.Kind == kindDeposit || e.Kind == Entr
 
 func depositKey(kind, reference string) []byte { return key(tableDeposits).str(kind).str(reference) }
 
-// findPayment returns the deposit or the reversal with a reference.
-func findPayment(r table.Reader, kind, reference string) (Entry, bool) {
-	id, used := readString(r, depositKey(kind, reference))
+// paymentKey returns the key of a deposit or a reversal in tableDeposits.
+func (e Entry) paymentKey() []byte {
+	if e.RefundID == "" {
+		return depositKey(e.Kind, e.Reference)
+	}
+	return key(tableDeposits).str(e.Kind).str(e.Reference).str(e.RefundID)
+}
+
+// findDeposit returns the deposit with a reference.
+func findDeposit(r table.Reader, reference string) (Entry, bool) {
+	return findPayment(r, depositKey(kindDeposit, reference))
+}
+
+// findPayment returns the deposit or the reversal with a key in tableDeposits.
+func findPayment(r table.Reader, k []byte) (Entry, bool) {
+	id, used := readString(r, k)
 	if !used {
 		return Entry{}, false
 	}
+	return readIndexedPayment(r, id), true
+}
+
+// readIndexedPayment returns the entry whose id is a value of tableDeposits.
+func readIndexedPayment(r table.Reader, id string) Entry {
 	e, ok := table.Get[Entry](r, key(tableEntries).str(id))
 	abortDamagedIf(!ok, "the index of deposits names an entry that does not exist: "+id)
-	return e, true
+	return e
 }
 
 // Deposit adds money to an account's balance. Reference identifies the payment, which is only ever credited once.
@@ -149,7 +170,7 @@ func (c Deposit) requiredLevel() Level {
 func (t *tx) deposit(_ Header, c Deposit) DepositResult {
 	sender := t.requirePaymentToken(c.Token)
 	refuseInvalidIf(c.AmountCents < 1, "amount_cents", "a positive integer")
-	if first, used := findPayment(t, kindDeposit, c.Reference); used {
+	if first, used := findDeposit(t, c.Reference); used {
 		return handleDuplicateDeposit(c, first)
 	}
 	a := t.requireLiveAccount(c.Account)

@@ -82,10 +82,94 @@ func TestReversalHappensOnce(t *testing.T) {
 	w.sound(t)
 }
 
+func TestDepositIsRefundedInParts(t *testing.T) {
+	t.Parallel()
+	w := paidWorld(t, 0)
+	w.must(Deposit{EntryID: "d2", Account: "bob", AmountCents: 1000, Reference: "r10"})
+	w.must(ReverseDeposit{EntryID: "old", Account: "bob", Reference: "r1", AmountCents: 50})
+	w.refused(Header{}, ReverseDeposit{EntryID: "early", Account: "bob", Reference: "r1", RefundID: "a"}, storage.KindUnavailable, errcode.UpgradeUnfinished)
+	w.must(w.raise(Level8))
+
+	const refused = -1
+	balance := int64(1250)
+	for i, step := range []struct {
+		id            string
+		amount, takes int64
+	}{
+		{"", 50, 0}, {"", 60, refused},
+		{"a", 50, 50}, {"a", 50, 0}, {"a", 51, refused}, {"a", 0, refused},
+		{"b", 50, 50}, {"c", 151, refused},
+		{"", 0, 150}, {"", 0, 0}, {"", 50, 0}, {"b", 50, 0},
+		{"c", 1, refused}, {"c", 0, refused},
+	} {
+		c := ReverseDeposit{EntryID: "v" + strconv.Itoa(i), Account: "bob", Reference: "r1", RefundID: step.id, AmountCents: step.amount}
+		if step.takes == refused {
+			w.refused(Header{}, c, storage.KindMismatch, errcode.IdempotencyConflict)
+		} else {
+			isNew := valueOf[Reversal](t, w.must(c)).EntryID == c.EntryID
+			equal(t, c.EntryID+" is new", isNew, step.takes > 0)
+			balance -= step.takes
+		}
+		equal(t, "balance after "+c.EntryID, w.account("bob").BalanceCents, balance)
+	}
+	w.sound(t)
+
+	// The key of the reference r1 is no prefix of that of r10.
+	equal(t, "the other deposit", valueOf[Reversal](t, w.must(ReverseDeposit{EntryID: "w", Account: "bob", Reference: "r10"})).AmountCents, int64(1000))
+}
+
+func TestRestoreNamesEachLostRefund(t *testing.T) {
+	t.Parallel()
+	w := paidWorld(t, 0)
+	w.must(w.raise(Level8))
+	refund := func(id string) {
+		w.must(ReverseDeposit{EntryID: "v" + id, Account: "bob", Reference: "r1", RefundID: id, AmountCents: 10})
+	}
+	refund("a")
+	past := newWorld(t)
+	equal(t, "restore", restore(past.f, snapshotOf(t, w.f)), nil)
+	refund("b")
+	refund("c")
+
+	missing, err := w.f.PaymentsMissingFrom(past.f)
+	equal(t, "error", err, nil)
+	equal(t, "missing", missing, []Payment{{"bob", -10, "r1", "b"}, {"bob", -10, "r1", "c"}})
+
+	corrections, err := past.f.KeepProtections(w.f)
+	if err != nil || len(corrections) != 1 || !strings.Contains(corrections[0].Text, `of 20 cents are undone: 10 with reference "r1" and refund id "b"`) {
+		t.Errorf("%+v, %v", corrections, err)
+	}
+}
+
+func TestRefundsOfOneDepositAreLimited(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	w := paidWorld(t, 0)
+	w.must(w.raise(Level8))
+	w.must(Deposit{EntryID: "d2", Account: "bob", AmountCents: refundsMax + 2, Reference: "r2"})
+	for i := range refundsMax {
+		w.must(ReverseDeposit{EntryID: "v" + strconv.Itoa(i), Account: "bob", Reference: "r2", RefundID: strconv.Itoa(i), AmountCents: 1})
+	}
+	w.refused(Header{}, ReverseDeposit{EntryID: "x", Account: "bob", Reference: "r2", RefundID: "x", AmountCents: 1}, storage.KindInvalid, "invalid_parameter")
+	equal(t, "the rest", valueOf[Reversal](t, w.must(ReverseDeposit{EntryID: "y", Account: "bob", Reference: "r2"})).AmountCents, int64(2))
+}
+
+func TestGoldenRefund(t *testing.T) {
+	t.Parallel()
+	goldenRecord(t, "refund", Entry{Kind: EntryReversal, RefundID: "re_1", Remainder: true})
+}
+
 func TestCheckFindsWrongReversals(t *testing.T) {
 	t.Parallel()
 	for want, damage := range map[string]func(*tx, *Account){
 		"counts reversals": func(_ *tx, a *Account) { a.ReversedCents++ },
+		"reverses 200 cents that were not": func(x *tx, _ *Account) {
+			bob, _ := x.getAccount("bob")
+			bob.BalanceCents = 400
+			for _, id := range []string{"a", "b"} {
+				x.postLedgerEntry(&bob, Entry{ID: id, Debit: customerLedgerAccount("bob"), Credit: ledgerCash, Kind: EntryReversal, AmountCents: 200, Reference: "r1", RefundID: id})
+			}
+		},
 		"not deposited": func(x *tx, a *Account) {
 			x.postLedgerEntry(a, Entry{ID: "v", Debit: customerLedgerAccount(a.ID), Credit: ledgerCash, Kind: EntryReversal, AmountCents: 1, Reference: "r1"})
 		},

@@ -273,6 +273,7 @@ var laterFields = map[string]Command{
 	"AdmitIdentity.Roles":                    AdmitIdentity{Issuer: "i", Subject: "s", Roles: []string{"staff"}},
 	"AdmitIdentity.RolesUnknown":             AdmitIdentity{Issuer: "i", Subject: "s", RolesUnknown: true},
 	"CommitUpload.Resumable":                 CommitUpload{Account: "acc_1", CID: sized(5, 'x'), Days: 30, EntryID: "txn_8", Resumable: "upload1"},
+	"ReverseDeposit.RefundID":                ReverseDeposit{EntryID: "txn_5", Account: "acc_1", Reference: "wire 17", RefundID: "re_1"},
 	"CommitUpload.CostMax":                   CommitUpload{Account: "acc_1", CID: sized(5, 'x'), Days: 30, EntryID: "txn_8", CostMax: new(int64(3))},
 	"CreateAccessKey.Collection":             CreateAccessKey{Account: "acc_1", Name: "web", Sealed: []byte{1}, Collection: "0123456789abcdef01234567"},
 	"SetSettings.Patch.KeysMax":              SetSettings{Patch: SettingsPatch{KeysMax: new(int64(500))}},

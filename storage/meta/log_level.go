@@ -91,7 +91,7 @@ const (
 	// It also changes:
 	//
 	//   - accounts: [KeysModeMail] replaces keys_mode off, key links obey the rules of login links, a visitor's account
-	//     may get a quota, no key gets a revoked secret again, and [UpdateToken].IfScopes;
+	//     may get a quota, no key gets a revoked secret again, [UpdateToken].IfScopes, and [ReverseDeposit] in parts;
 	//   - mailed links: [SettleLink];
 	//   - restricted keys: [APIUpload], and [Key].Collection;
 	//   - objects: copies and overwrites keep a private ACL, [ProtectUpload], [VersionRole], and no rule depends on a bucket's level

@@ -31,6 +31,7 @@ type audit struct {
 
 	deposits map[string]int64 // account -> sum of its deposits
 	reversed map[string]int64 // account -> sum of its reversals
+	refunded map[string]int64 // reference of a deposit -> sum of its reversals
 
 	usage map[string]Account // account -> Paid and Free
 }
@@ -38,7 +39,7 @@ type audit struct {
 func newAudit() *audit {
 	return &audit{
 		sums: map[string]int64{}, used: map[string]int64{}, pastes: map[string]int64{}, linked: map[string]int64{}, notes: map[string]int64{},
-		usage: map[string]Account{}, deposits: map[string]int64{}, reversed: map[string]int64{},
+		usage: map[string]Account{}, deposits: map[string]int64{}, reversed: map[string]int64{}, refunded: map[string]int64{},
 	}
 }
 
@@ -101,7 +102,7 @@ func (a *audit) checkLedgerEntries(r table.Reader) {
 		if !e.isPayment() {
 			return true
 		}
-		id, found := readString(r, depositKey(e.Kind, e.Reference))
+		id, found := readString(r, e.paymentKey())
 		if !found || id != e.ID {
 			table.AbortOnError(fmt.Errorf("the index of deposits has another entry for the reference of %s", e.ID))
 		}
@@ -110,8 +111,9 @@ func (a *audit) checkLedgerEntries(r table.Reader) {
 }
 
 func (a *audit) checkReversal(r table.Reader, e Entry) {
-	deposit, found := findPayment(r, kindDeposit, e.Reference)
-	if !found || deposit.Credit != e.Debit || deposit.AmountCents < e.AmountCents {
+	deposit, found := findDeposit(r, e.Reference)
+	a.refunded[e.Reference] += e.AmountCents
+	if !found || deposit.Credit != e.Debit || deposit.AmountCents < a.refunded[e.Reference] {
 		table.AbortOnError(fmt.Errorf("entry %s reverses %d cents that were not deposited with its reference", e.ID, e.AmountCents))
 	}
 	a.reversed[strings.TrimPrefix(e.Debit, customerLedgerAccount(""))] += e.AmountCents

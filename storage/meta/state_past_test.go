@@ -188,5 +188,5 @@ func TestPaymentsMissingFrom(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	equal(t, "payments", missing, []Payment{{"bob", 200, "lost"}, {"bob", -100, "both"}})
+	equal(t, "payments", missing, []Payment{{"bob", 200, "lost", ""}, {"bob", -100, "both", ""}})
 }

@@ -10,8 +10,7 @@ import (
 // forEachPayment calls `each` with every deposit or every reversal of a state, and with the id of its account.
 func forEachPayment(r table.Reader, kind string, each func(account string, e Entry)) {
 	table.Scan(r, key(tableDeposits).str(kind), func(_, id []byte) bool {
-		e, ok := table.Get[Entry](r, key(tableEntries).str(string(id)))
-		abortDamagedIf(!ok, "the index of deposits names an entry that does not exist: "+string(id))
+		e := readIndexedPayment(r, string(id))
 		customer := e.Credit
 		if kind == EntryReversal {
 			customer = e.Debit
@@ -23,7 +22,7 @@ func forEachPayment(r table.Reader, kind string, each func(account string, e Ent
 
 // hasPayment reports whether a state has a deposit or reversal of another history.
 func hasPayment(r table.Reader, kind string, e Entry) bool {
-	own, _ := findPayment(r, kind, e.Reference)
+	own, _ := findPayment(r, e.paymentKey())
 	if kind == EntryReversal {
 		return own.Debit == e.Debit // its amount can depend on the balance
 	}
@@ -35,6 +34,7 @@ type Payment struct {
 	Account   string `json:"account"`
 	Cents     int64  `json:"amount_cents"`
 	Reference string `json:"reference"`
+	RefundID  string `json:"refund_id,omitempty"`
 }
 
 // PaymentsMissingFrom returns the deposits, and then the reversals, that another state lacks.
@@ -45,7 +45,7 @@ func (f *FSM) PaymentsMissingFrom(other *FSM) (missing []Payment, err error) {
 			collect := func(kind string, sign int64) {
 				forEachPayment(own, kind, func(account string, e Entry) {
 					if !hasPayment(r, kind, e) {
-						missing = append(missing, Payment{account, sign * e.AmountCents, e.Reference})
+						missing = append(missing, Payment{account, sign * e.AmountCents, e.Reference, e.RefundID})
 					}
 				})
 			}
@@ -57,7 +57,11 @@ func (f *FSM) PaymentsMissingFrom(other *FSM) (missing []Payment, err error) {
 }
 
 func (e Entry) toTallyPart() tallyPart {
-	return tallyPart{amount: e.AmountCents, label: fmt.Sprintf("%d with reference %q", e.AmountCents, e.Reference)}
+	label := fmt.Sprintf("%d with reference %q", e.AmountCents, e.Reference)
+	if e.RefundID != "" {
+		label += fmt.Sprintf(" and refund id %q", e.RefundID)
+	}
+	return tallyPart{amount: e.AmountCents, label: label}
 }
 
 // warnOfLostPayments reports the deposits and reversals that only the later state has. It compares their references and
@@ -81,7 +85,7 @@ func (a *amendment) warnOfLostPayments() {
 	reversals := accountTallies{}
 	forEachPayment(a.later, EntryReversal, func(account string, e Entry) {
 		if !hasPayment(a, EntryReversal, e) {
-			reversals.add(account, "later reversals of %d cents are undone", e.Reference, e.toTallyPart())
+			reversals.add(account, "later reversals of %d cents are undone", string(e.paymentKey()), e.toTallyPart())
 		}
 	})
 	a.warnOfTallies(reversals)

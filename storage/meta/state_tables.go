@@ -25,7 +25,7 @@ const (
 	tableBlobs        byte = 0x0b // cid -> blobRecord, which may contain the only reference
 	tableEntries      byte = 0x0c // entry id -> Entry
 	tableEntriesOf    byte = 0x0d // account, index, ordinal -> entry id
-	tableDeposits     byte = 0x0e // kind, reference of a deposit or its reversal -> entry id
+	tableDeposits     byte = 0x0e // kind, reference of a deposit or its reversal, RefundID if any -> entry id
 	tableRequests     byte = 0x0f // request id -> log index and place of its result
 	tableResults      byte = 0x10 // log index -> time from which the row may be dropped, request ids and results of the entry
 	tableIdem         byte = 0x11 // scope, key -> storedResult

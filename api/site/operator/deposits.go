@@ -52,7 +52,7 @@ func (p *Pages) deposit(v *forms.Visit) error {
 }
 
 func (p *Pages) reverseDeposit(v *forms.Visit) error {
-	r := accounts.NewReversal{Account: v.Params.ByName("id"), Reference: v.Field("reference"), UpToBalance: v.Field("up_to_balance") != ""}
+	r := accounts.NewReversal{Account: v.Params.ByName("id"), Reference: v.Field("reference"), RefundID: v.Field("refund_id"), UpToBalance: v.Field("up_to_balance") != ""}
 	if strings.TrimSpace(v.Field("amount")) != "" {
 		cents, err := parseAmount(v)
 		if err != nil {
@@ -88,7 +88,7 @@ func explainReversalInDollars(err error) error {
 	case refusal.Field == "amount_cents":
 		explained.Text = "Nothing was reversed, because the amount is larger than the deposit. Enter a smaller one"
 	case reversed > 0:
-		explained.Text = "A deposit can be reversed only once, and " + site.FormatMoney(reversed) + " of this one was already taken back"
+		explained.Text = "Nothing was reversed, because " + site.FormatMoney(reversed) + " of this deposit was already taken back. Check what remains of it"
 	case refusal.Code == errcode.DepositSpent && balance > 0:
 		explained.Text = fmt.Sprintf("Nothing was reversed, because the balance covers only %s of %s. Reverse up to the balance, or try again after the account's next deposit",
 			site.FormatMoney(balance), site.FormatMoney(required))

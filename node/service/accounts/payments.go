@@ -50,11 +50,12 @@ func (s *Service) Deposit(ctx context.Context, c Caller, account string, cents i
 // NewReversal describes the reversal of a deposit.
 type NewReversal struct {
 	Account, Reference string // of the deposit
-	AmountCents        *int64 // nil: the whole deposit
+	RefundID           string // tells several reversals of one deposit apart; may be empty
+	AmountCents        *int64 // nil: what remains of the deposit
 	UpToBalance        bool   // take less if the balance is lower, instead of failing
 }
 
-// ReverseDeposit takes a deposit back, at most once. The bool reports that an earlier request did so. It returns
+// ReverseDeposit takes back a deposit or a part of it, once for each RefundID. The bool reports that an earlier request did so. It returns
 // KindConflict (deposit_spent) if the balance is too low, and the deposit can then still be reversed later.
 func (s *Service) ReverseDeposit(ctx context.Context, c Caller, r NewReversal, idem *state.Idempotency) (meta.Reversal, bool, error) {
 	const op = "accounts.ReverseDeposit"
@@ -69,9 +70,14 @@ func (s *Service) ReverseDeposit(ctx context.Context, c Caller, r NewReversal, i
 	cmd := meta.ReverseDeposit{
 		EntryID: ids.NewLedgerEntryID(s.state.Now()), Account: r.Account, Reference: reference, UpToBalance: r.UpToBalance, Token: c.paymentTokenHash(),
 	}
+	if r.RefundID != "" {
+		if cmd.RefundID, err = ValidateText(op, "refund_id", r.RefundID, referenceMax); err != nil {
+			return meta.Reversal{}, false, err
+		}
+	}
 	if r.AmountCents != nil {
 		if *r.AmountCents < 1 {
-			return meta.Reversal{}, false, storage.Invalid(op, errcode.InvalidParameter, "amount_cents", "positive, or omitted for the whole deposit")
+			return meta.Reversal{}, false, storage.Invalid(op, errcode.InvalidParameter, "amount_cents", "positive, or omitted for what remains of the deposit")
 		}
 		cmd.AmountCents = *r.AmountCents
 	}
@@ -91,11 +97,18 @@ func explainRefusedReversal(err error) error {
 
 	explained := *refusal
 	reversed, wasReversed := refusal.Details["reversed_cents"]
+	remaining, exceedsRemainder := refusal.Details["remaining_cents"]
 	switch {
 	case refusal.Code == errcode.NotFound:
 		explained.Text = "This account has no deposit with this reference. The cluster's events list the recent deposits"
+	case remaining == int64(0):
+		explained.Text = "Nothing was reversed, because the whole deposit was already taken back"
+	case exceedsRemainder:
+		explained.Text = fmt.Sprintf("Nothing was reversed, because only %d cents of the deposit remain. Omit the amount to take those", remaining)
+	case wasReversed && refusal.Details["field"] == "refund_id":
+		explained.Text = "Nothing was reversed, because this refund id was already used for another amount. Give each part its own id"
 	case wasReversed:
-		explained.Text = fmt.Sprintf("A deposit can be reversed only once, and %d cents of this one were already taken back", reversed)
+		explained.Text = fmt.Sprintf("Nothing was reversed, because %d cents of this deposit were already taken back. Give each further part its own refund id", reversed)
 	case refusal.Code == errcode.DepositSpent && refusal.Details["balance_cents"] == int64(0):
 		explained.Text = "Nothing was reversed, because the balance is empty. Try again after the account's next deposit"
 	case refusal.Code == errcode.DepositSpent:

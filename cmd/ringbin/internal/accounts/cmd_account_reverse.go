@@ -28,27 +28,30 @@ type reversal struct {
 func accountReverseCommand() *cobra.Command {
 	var in struct {
 		Reference   string `json:"reference"`
+		RefundID    string `json:"refund_id,omitempty"`
 		AmountCents *int64 `json:"amount_cents,omitempty"`
 		UpToBalance bool   `json:"up_to_balance"`
 	}
 	cmd := &cobra.Command{
 		Use:   "reverse ACCOUNT",
-		Short: "Take a deposit back, once per payment reference",
+		Short: "Take back a deposit or a part of it",
 		Args:  cobra.ExactArgs(1),
 		Long: `Take back a deposit or a part of it, after a mistake, a refund or a chargeback. If the
 balance is too low, the command fails and changes nothing, unless you pass --up-to-balance.
 
-Each deposit can be reversed only once, so the command is safe to repeat. A payment token
-works in place of the admin token.`,
+The command is safe to repeat. To refund a deposit in several parts, give each its own
+--refund-id. A payment token works in place of the admin token.`,
 	}
 
 	o := cli.AddOperatorFlags(cmd)
 	cmd.ValidArgsFunction = o.RemoteCompletion(o.OperatorClient, false, completeAccountNames)
 	f := cmd.Flags()
 	f.StringVar(&in.Reference, "reference", "", "payment reference of the deposit (required)")
-	cents := f.Int64("amount-cents", 0, "cents to take back; default: the whole deposit")
-	f.BoolVar(&in.UpToBalance, "up-to-balance", false, "take what is left if the balance is too low; the rest cannot be reversed later")
+	cents := f.Int64("amount-cents", 0, "cents to take back; default: what remains of the deposit")
+	f.StringVar(&in.RefundID, "refund-id", "", "identifies one of several parts, each of which is taken once")
+	f.BoolVar(&in.UpToBalance, "up-to-balance", false, "take what is left if the balance is too low")
 	cli.IgnoreEnvironment(f, "amount-cents")
+	cli.IgnoreEnvironment(f, "refund-id")
 	cli.IgnoreEnvironment(f, "up-to-balance")
 
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
@@ -64,7 +67,6 @@ works in place of the admin token.`,
 			}
 			_, _ = fmt.Fprintf(w, "%s %s %s of %s; balance %s\n", r.ID, verb, cli.FormatDollars(r.AmountCents), cli.FormatDollars(r.DepositCents), cli.FormatDollars(r.BalanceAfter))
 		})
-		err = explainUsedReference(err, "This deposit was already reversed with another amount, and a deposit can be reversed only once")
 		return adviseUpToBalance(err)
 	})
 	return cmd

@@ -244,9 +244,12 @@ func printFormer(w io.Writer, f standby.Former, dataDir string) {
 		line("%-9s %s", item.Kind, cli.ItemName(item))
 	}
 	for _, p := range f.Payments {
-		if p.Cents > 0 {
+		switch {
+		case p.Cents > 0:
 			line("deposit   %d cents for %s, with reference %q", p.Cents, p.Account, p.Reference)
-		} else {
+		case p.RefundID != "":
+			line("reversal  %d cents from %s, with reference %q and refund id %q", -p.Cents, p.Account, p.Reference, p.RefundID)
+		default:
 			line("reversal  %d cents from %s, with reference %q", -p.Cents, p.Account, p.Reference)
 		}
 	}
