@@ -102,14 +102,13 @@ func (c *fullCluster) growTo(nodes int) {
 		c.p.Join(c.bin, append(flags, "--data-dir="+dataDir)...)
 	}
 	c.p.WaitReady()
-	wait.For(c.t, 3*time.Minute, "the end of the rebalance and of the leftovers", func() bool {
+	c.p.WaitFor("the end of the rebalance", func() bool {
 		st, err := c.p.Status(0)
-		isUnrelieved := func(m operations.MemberStatus) bool {
-			return m.Partitions == 0 || m.Partitions == 1024 || m.Leftovers != nil
-		}
-		return err == nil && len(st.Nodes) == nodes && st.NextRing == 0 && !slices.ContainsFunc(st.Nodes, isUnrelieved)
+		isUnplaced := func(m operations.MemberStatus) bool { return m.Partitions == 0 }
+		return err == nil && len(st.Nodes) == nodes && st.NextRing == 0 && !slices.ContainsFunc(st.Nodes, isUnplaced)
 	})
-	wait.For(c.t, time.Minute, "five uploads in a row", func() bool { return c.upload(5) })
+	c.size = min(c.size, 600_000) // so that they do not fill these small volumes again
+	c.p.WaitFor("ten uploads in a row", func() bool { return c.upload(10) })
 	c.t.Logf("%d uploads had filled the volumes; uploads succeed again %v after the first node was added", stored, time.Since(began).Round(time.Second))
 
 	c.p.Forget(c.key)

@@ -14,9 +14,11 @@ import (
 	"time"
 
 	"ringbin/node"
+	"ringbin/node/service/operations"
 	"ringbin/storage"
 	"ringbin/testcluster"
 	"ringbin/testcluster/testenv"
+	"ringbin/testcluster/wait"
 	"ringbin/testcluster/workload"
 )
 
@@ -38,7 +40,7 @@ var fullKinds = []fullKind{
 // growthTotals adds up the simulations of a run.
 type growthTotals struct {
 	cuts, cutsOfAll, lostNodes, lostDrives int
-	erased, erasedBeforeLoss               int64
+	erased                                 int64
 }
 
 // growthRig is one simulation in which a full cluster grows.
@@ -71,8 +73,8 @@ func TestSimFullClusterGrows(t *testing.T) {
 			})
 		})
 	}
-	t.Logf("%d growths: %d power cuts, %d of all nodes; %d nodes and %d drives lost; %d leftovers erased early, %d before the loss",
-		done, total.cuts, total.cutsOfAll, total.lostNodes, total.lostDrives, total.erased, total.erasedBeforeLoss)
+	t.Logf("%d growths: %d power cuts, %d of all nodes; %d nodes and %d drives lost; %d leftovers were erased before such a loss",
+		done, total.cuts, total.cutsOfAll, total.lostNodes, total.lostDrives, total.erased)
 	if total.erased == 0 {
 		t.Error("no leftover was erased")
 	}
@@ -134,7 +136,7 @@ func (c *growthRig) growThroughFaults() {
 		c.cutPower()
 	}
 	pause()
-	c.total.erasedBeforeLoss += before - c.countOnFounders()
+	c.total.erased += before - c.countOnFounders()
 	c.loseNodeOrDrive()
 	pause()
 	c.cutPower()
@@ -144,6 +146,7 @@ func (c *growthRig) growThroughFaults() {
 	c.readAll(c.running()[len(c.running())-1])
 
 	c.setFull(false)
+	wait.For(c.t, 5*time.Minute, "the end of the slow rebalance", c.Node(c.running()[0]).Placed)
 	c.WaitConverged()
 }
 
@@ -164,10 +167,6 @@ func (c *growthRig) cutPower() {
 		victims = []int{victims[c.Sim().Rand(len(victims))]}
 	}
 	c.total.cuts++
-	for _, i := range victims {
-		blobs, _ := c.Node(i).Erased(storage.FateMoved)
-		c.total.erased += blobs
-	}
 
 	c.PowerLossOf(victims...)
 	for _, i := range victims {
@@ -303,6 +302,40 @@ func TestSimLateNodeRestartsTheRebalance(t *testing.T) {
 		}
 		if fetched := pulledBy(c, 3); float64(fetched) > 1.15*float64(held.Live.Bytes) {
 			t.Errorf("the first new node has fetched %d bytes, and keeps %d", fetched, held.Live.Bytes)
+		}
+	})
+}
+
+// TestSimLeftoversAreShownUntilTheyGo: nodes with enough space keep their leftovers, and follow a shorter grace period.
+func TestSimLeftoversAreShownUntilTheyGo(t *testing.T) {
+	testenv.Long(t)
+	inVirtualTime(t, func(t *testing.T) {
+		t.Helper()
+		c := testcluster.Start(t, 3, testcluster.Options{Later: 1})
+		_, key := c.Account(10_000_000)
+		preload(t, c, key, 0, 100, 1000)
+		c.Join(3)
+		placed(c, 0, 4)
+		tomorrow := time.Now().Add(24 * time.Hour)
+		time.Sleep(5 * time.Minute)
+
+		var shown int64
+		for _, m := range c.Status(3).Nodes[:3] {
+			if m.Leftovers == nil || m.Leftovers.KeptUntil == nil || m.Leftovers.KeptUntil.Sub(tomorrow).Abs() > time.Minute {
+				t.Fatalf("the leftovers of %s: %+v, want them kept until %v", m.Name, m.Leftovers, tomorrow)
+			}
+			shown += m.Leftovers.Bytes
+		}
+		if moved := pulledBy(c, 3); shown != moved {
+			t.Errorf("%d bytes of leftovers are shown, and %d have moved", shown, moved)
+		}
+
+		c.SetGrace(time.Minute)
+		wait.For(t, 5*time.Second, "the erasure", func() bool {
+			return !slices.ContainsFunc(c.Status(0).Nodes, func(m operations.MemberStatus) bool { return m.Leftovers != nil })
+		})
+		if erased := erased(c, storage.FateMoved); erased*1000 != shown {
+			t.Errorf("%d blobs were erased, and %d bytes shown", erased, shown)
 		}
 	})
 }

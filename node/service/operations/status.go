@@ -236,6 +236,7 @@ func (s *Service) describeMember(m meta.Node, coding health.Coding, cur, next *s
 
 	if st, ok := coding.Statuses[m.ID]; ok {
 		row.setReported(st)
+		row.Leftovers = describeLeftovers(st, s.clock.WallMillis())
 	}
 	return row
 }
@@ -252,7 +253,6 @@ func (m *MemberStatus) setReported(st peer.Status) {
 	m.Bytes = st.BlobBytes
 	m.ShardBytes = st.ShardBytes
 	m.setSpace(st)
-	m.Leftovers = describeLeftovers(st)
 
 	m.RebalanceBlobs = st.RebalanceBlobs
 	m.RebalanceBytes = st.RebalanceBytes

@@ -16,14 +16,15 @@ type LeftoverStatus struct {
 	KeptUntil *time.Time `json:"kept_until,omitempty"`
 }
 
-func describeLeftovers(st peer.Status) *LeftoverStatus {
+// describeLeftovers takes the present date in Unix milliseconds.
+func describeLeftovers(st peer.Status, now int64) *LeftoverStatus {
 	if st.Leftovers.Blobs == 0 {
 		return nil
 	}
 
 	left := &LeftoverStatus{Blobs: st.Leftovers.Blobs, Bytes: st.Leftovers.Bytes}
 	if st.Leftovers.WaitMillis > 0 && !health.IsShortOfSpace(st) {
-		until := time.UnixMilli(st.Clock + st.Leftovers.WaitMillis).UTC().Truncate(time.Second)
+		until := time.UnixMilli(now + st.Leftovers.WaitMillis).UTC().Truncate(time.Second)
 		left.KeptUntil = &until
 	}
 	return left
