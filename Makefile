@@ -14,7 +14,7 @@ export GO PREFIX DESTDIR VERSION TARGETS
 TAGS := $(shell GO='$(GO)' sh cmd/ringbin/package/tags.sh)
 export GOFLAGS := $(strip -trimpath -tags=$(TAGS) -gcflags=all=-dwarf=false $(GOFLAGS))
 
-.PHONY: help changed docs dev build install dist boxes try-containers try-kubernetes try-install try-cluster try-postfix drill test check race race-quick precompile lint mistakes chaos soak matrix mutants sim power-cuts histories moments stops screens images fixtures upgrade suites bench compare scale fuzz clean
+.PHONY: help changed docs dev build install dist boxes try-containers try-kubernetes try-install try-cluster try-postfix drill test check race race-quick precompile lint mistakes chaos soak matrix mutants sim power-cuts growths histories moments stops screens images fixtures upgrade suites bench compare scale fuzz clean
 
 dev: build ## three nodes on loopback, with an account, a key and curl lines
 	./bin/ringbin dev --data-dir ./dev
@@ -126,10 +126,12 @@ precompile: ## fills the build cache for the targets that compile with other fla
 # The linter opens files with cgo at the path where they were compiled, which can be another clone. A compiler flag that
 # has no effect, but differs between clones, keeps only those packages from being shared.
 lint: export GOFLAGS += -gcflags=ringbin/cmd/ringbin/internal/...=-D=clone$(firstword $(shell pwd -P | cksum))
-lint: ## the linters, and the rules for imports, chains of errors, error codes, the Go API and the OpenAPI files
+lint: ## the linters, and the rules for imports, chains of errors, error codes and their messages, documented limits, the Go API and the OpenAPI files
 	$(GO) test -C .ci/rules .
 	$(GO) run -C .ci/rules . errors
 	$(GO) run -C .ci/rules . codes
+	$(GO) run -C .ci/rules . messages
+	$(GO) run -C .ci/rules . limits
 	$(GO) run -C .ci/rules . api
 	.ci/openapi/check
 	$(GO) run $(LINT) run ./...
@@ -171,6 +173,12 @@ UNDO_RACES ?= 20
 
 sim: ## whole nodes in virtual time, with power losses, for CHAOS_TIME; at least POWER_CUTS cuts each during erasure coding and appends to the log, and UNDO_RACES undos
 	RINGBIN_POWER_CUTS=$(POWER_CUTS) RINGBIN_UNDO_RACES=$(UNDO_RACES) RINGBIN_CHAOS_TIME=$(or $(CHAOS_TIME),60s) $(GO) test -vet=off -count=1 -v -timeout 180m $(TEST_FLAGS) -run '^TestSim' ./testcluster $(STANDBY_SIMS)
+
+GROWTHS ?= 1000
+
+growths: ## as root, adds nodes to real processes on full volumes; then GROWTHS simulated growths with power cuts and the loss of a node or a drive
+	RINGBIN_GROWTHS=$(GROWTHS) $(GO) test -vet=off -count=1 -v -timeout 60m -run '^TestAddedNodesRelieveFullVolumes$$' ./testcluster
+	RINGBIN_GROWTHS=$(GROWTHS) $(GO) test -vet=off -count=1 -v -timeout 180m -run '^TestSimFullClusterGrows$$' ./testcluster
 
 HISTORIES ?= 1000
 
