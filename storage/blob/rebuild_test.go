@@ -332,8 +332,8 @@ func TestRotInWhatADatabaseIsOpenedWith(t *testing.T) {
 		}
 	}
 	t.Logf("opened with all: %v; rotten: %v", opened, rotten)
-	if rotten["MANIFEST"] == 0 || rotten["OPTIONS"] == 0 {
-		t.Error("no rot was noticed in a manifest or in options")
+	if rotten["MANIFEST"] == 0 || rotten["OPTIONS"] > 0 {
+		t.Error("no rot was noticed in a manifest, or rot in the options, which have no data, has cost the database")
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -52,7 +53,6 @@ func Open(fs vfs.FS, path string, o *pebble.Options) (*pebble.DB, error) {
 		if db, err = quickopen.Open(path, o); err == nil {
 			return db, nil
 		}
-		err = errors.Join(err, manifest.CheckOptions(fs, path))
 	}
 	if IsCorrupt(err) {
 		return nil, &CorruptError{Path: path, Err: err}
@@ -79,5 +79,6 @@ func (e *CorruptError) Unwrap() error { return e.Err }
 // that a retry can't help. It is false for temporary causes, such as a lack of memory or file
 // handles, and for missing permissions.
 func IsCorrupt(err error) bool {
-	return pebble.IsCorruptionError(err) || errors.Is(err, pebble.ErrDBDoesNotExist) || errors.Is(err, os.ErrNotExist) || errors.Is(err, manifest.ErrCorrupt)
+	isTruncated := err != nil && strings.Contains(err.Error(), "object size mismatch") // Pebble has no value for it
+	return isTruncated || pebble.IsCorruptionError(err) || errors.Is(err, pebble.ErrDBDoesNotExist) || errors.Is(err, os.ErrNotExist) || errors.Is(err, manifest.ErrCorrupt)
 }

@@ -148,11 +148,11 @@ func (d *DB) openDB(name string, loading bool) (pebbledb.DB, error) {
 	}
 	path := d.opts.FS.PathJoin(d.dir, name)
 	if err := manifest.Check(d.opts.FS, path); err != nil {
-		return nil, fmt.Errorf("open metadata: %w", err)
+		return nil, fmt.Errorf("open %s: %w", path, err)
 	}
 	db, err := quickopen.Open(path, o)
 	if err != nil {
-		return nil, fmt.Errorf("open metadata: %w", err)
+		return nil, fmt.Errorf("open %s: %w", path, err)
 	}
 	return pebbledb.Wrap(db), nil
 }

@@ -3,6 +3,7 @@ package table
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
@@ -17,6 +18,7 @@ import (
 	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/storage/durable"
 	"ringbin/storage/pebbledb"
@@ -83,10 +85,23 @@ func (d *DB) readActiveName() (string, error) {
 		return "", fmt.Errorf("read %s: %w", activeFile, err)
 	}
 	name := strings.TrimSpace(string(b))
-	if !strings.HasPrefix(name, dbPrefix) {
-		return "", fmt.Errorf("%w: %s names %q", ErrDamaged, activeFile, name)
+	names, err := d.opts.FS.List(d.dir)
+	if err != nil {
+		return "", fmt.Errorf("list %s: %w", d.dir, err)
+	}
+	if !strings.HasPrefix(name, dbPrefix) || !slices.Contains(names, name) { // the real database would count as inactive
+		return "", fmt.Errorf("%w: %s names %.40q, which does not exist", ErrDamaged, d.opts.FS.PathJoin(d.dir, activeFile), name)
 	}
 	return name, nil
+}
+
+// CheckTables is [pebbledb.Check] for the closed database in dir.
+func CheckTables(ctx context.Context, fs vfs.FS, dir string) error {
+	name, err := (&DB{opts: Options{FS: fs}, dir: dir}).readActiveName()
+	if err != nil || name == "" {
+		return err
+	}
+	return pebbledb.Check(ctx, fs, fs.PathJoin(dir, name), nil)
 }
 
 // activate makes a complete database the active one. The change is atomic and survives

@@ -1,5 +1,4 @@
-// Package manifest checks the files of a Pebble database that Pebble itself does not check: its
-// manifest and its options.
+// Package manifest checks the manifest of a Pebble database, which Pebble itself does not.
 package manifest
 
 import (
@@ -10,9 +9,7 @@ import (
 	"hash/crc32"
 	"io"
 	iofs "io/fs"
-	"strings"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/atomicfs"
 )
@@ -81,31 +78,6 @@ func isTornTail(end []byte) bool {
 		}
 	}
 	return true
-}
-
-// CheckOptions returns an error if an options file is corrupt in a line that Pebble depends on: the
-// comparer, the merger, or the directory of the write-ahead log. Callers set all other options in
-// code, so the rest of the file does not matter.
-func CheckOptions(fs vfs.FS, dir string) error {
-	names, err := fs.List(dir)
-	if err != nil {
-		return fmt.Errorf("look for the options: %w", err)
-	}
-	for _, name := range names {
-		if !strings.HasPrefix(name, "OPTIONS-") {
-			continue
-		}
-		b, err := readWhole(fs, fs.PathJoin(dir, name))
-		if err != nil {
-			return fmt.Errorf("read the options: %w", err)
-		}
-		for _, line := range []string{"comparer=" + pebble.DefaultComparer.Name + "\n", "merger=" + pebble.DefaultMerger.Name + "\n", "wal_dir=\n"} {
-			if !bytes.Contains(b, []byte(line)) {
-				return fmt.Errorf("%s has no line %q: %w", name, line, ErrCorrupt)
-			}
-		}
-	}
-	return nil
 }
 
 func readWhole(fs vfs.FS, path string) ([]byte, error) {

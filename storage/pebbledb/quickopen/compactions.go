@@ -13,7 +13,7 @@ import (
 func Open(path string, o *pebble.Options) (*pebble.DB, error) {
 	c := &compactions{due: make(chan struct{}, 1), stop: make(chan struct{})}
 	o.Experimental.CompactionScheduler = c
-	o.FS = tornFS{o.FS}
+	o.FS = withoutOptionsFS{tornFS{o.FS}}
 	db, err := openUnlessFlushesFail(path, o)
 	if err == nil {
 		c.enable()
