@@ -1,6 +1,7 @@
 package drive
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/rand"
 	"encoding/binary"
@@ -111,10 +112,17 @@ func ReadMarker(fs vfs.FS, path string) (Marker, error) {
 		return Marker{}, err
 	}
 	var m Marker
-	if err := json.Unmarshal(b, &m); err != nil || m.Format != markerFormat || m.ID == 0 || m.MinFree < 0 {
+	if err := decodeStrictly(b, &m); err != nil || m.Format != markerFormat || m.ID == 0 || m.MinFree < 0 {
 		return Marker{}, fmt.Errorf("%s: %w", name, errBadMarker)
 	}
 	return m, nil
+}
+
+// decodeStrictly refuses an unknown field, which may be a known one with a damaged name. A new field needs a new format.
+func decodeStrictly[T any](b []byte, into *T) error {
+	decoder := json.NewDecoder(bytes.NewReader(b))
+	decoder.DisallowUnknownFields()
+	return decoder.Decode(into)
 }
 
 func writeMarker(fs vfs.FS, path string, m Marker) error {

@@ -44,6 +44,7 @@ type Stamp struct {
 type Stamps struct {
 	fs      vfs.FS
 	dataDir string
+	damaged bool
 
 	inUse  chan struct{}  // has an element while `issued` is used; not a mutex, because it is held during I/O
 	issued map[ID][]Stamp // the last stamp of each period of use, the most recent last
@@ -69,11 +70,15 @@ func LoadStamps(fs vfs.FS, dataDir string) (*Stamps, error) {
 		return nil, fmt.Errorf("read %s: %w", StampsFile, err)
 	}
 	var file stampsFile
-	if json.Unmarshal(b, &file) == nil && file.Format == stampsFormat {
+	s.damaged = decodeStrictly(b, &file) != nil || file.Format != stampsFormat
+	if !s.damaged {
 		maps.Copy(s.issued, file.Drives)
 	}
 	return s, nil
 }
+
+// WasDamaged reports whether [LoadStamps] has found a file that it could not understand.
+func (s *Stamps) WasDamaged() bool { return s.damaged }
 
 func (s *Stamps) use() (done func()) {
 	s.inUse <- struct{}{}

@@ -66,6 +66,9 @@ func (f *FSM) Check(ctx context.Context, problem func(string)) error {
 		} {
 			table.AbortOnError(ctx.Err())
 			c.runAndReportDamage(step)
+			if c.rows == nil { // the first step could not read all rows, and the others rely on its counts
+				return
+			}
 		}
 	})
 	switch {
