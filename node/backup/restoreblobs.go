@@ -18,7 +18,18 @@ import (
 )
 
 // restoreContent copies the live blobs that the data directory and the drives lack.
-func (r *restore) restoreContent(ctx context.Context, fsm *meta.FSM) (err error) {
+func (r *restore) restoreContent(ctx context.Context, fsm *meta.FSM) error {
+	if r.dir.IsResumed() && len(r.o.Drives) > 0 { // an earlier run may have filled the data directory for lack of drives
+		err := r.withStore(ctx, fsm, func(c *contentRestore) error { return c.store.MoveAllToDrives(ctx) })
+		if err != nil && storage.KindOf(err) != storage.KindFull { // checkSpace has the figures
+			return err
+		}
+	}
+	return r.withStore(ctx, fsm, func(c *contentRestore) error { return c.checkSpaceAndCopy(ctx) })
+}
+
+// withStore opens the blob store with its drives, and calls `work`.
+func (r *restore) withStore(ctx context.Context, fsm *meta.FSM, work func(*contentRestore) error) (err error) {
 	// As in a node, the ballast lets the database finish its writes if the disk fills up.
 	memTable := r.memTableBytes()
 	ballast, err := disk.OpenBallast(r.fs, filepath.Join(r.work, datadir.Ballast), ballastMemTables*memTable, slog.New(slog.DiscardHandler))
@@ -27,7 +38,7 @@ func (r *restore) restoreContent(ctx context.Context, fsm *meta.FSM) (err error)
 	}
 	store, err := blob.Open(r.dir.Path(datadir.Blobs), blob.Options{ // a store outlives the call that opens it
 		FS: watchFull(ctx, ballast.WrapFS(), r.fullError), DriveFS: r.fs, Logger: r.logger, MemTableBytes: uint64(memTable), FreeFloorBytes: restoreFloorBytes, KeepPartial: true,
-		Node: r.report.Node, Drives: r.o.Drives, DataDir: datadir.PathForMarkers(r.fs, r.o.DataDir),
+		MediumToDrives: true, Node: r.report.Node, Drives: r.o.Drives, DataDir: datadir.PathForMarkers(r.fs, r.o.DataDir),
 	})
 	if err != nil {
 		return err
@@ -39,6 +50,10 @@ func (r *restore) restoreContent(ctx context.Context, fsm *meta.FSM) (err error)
 	if err := c.attachDrives(ctx); err != nil {
 		return err
 	}
+	return work(c)
+}
+
+func (c *contentRestore) checkSpaceAndCopy(ctx context.Context) error {
 	lacking, err := c.findLacking(ctx)
 	if err != nil {
 		return err
@@ -50,7 +65,7 @@ func (r *restore) restoreContent(ctx context.Context, fsm *meta.FSM) (err error)
 		return err
 	}
 
-	r.hasWork = true
+	c.hasWork = true
 	return c.copyLacking(ctx)
 }
 

@@ -90,11 +90,7 @@ func (c *contentRestore) findLacking(ctx context.Context) (lacking lackingConten
 			c.report.Reused++
 			c.report.ReusedBytes += cid.Size()
 		case !notInBackup:
-			onDrive := c.store.BelongsOnDrive(cid)
-			lacking.add(cid, onDrive)
-			if onDrive && !c.store.IsLarge(cid) {
-				lacking.mediumBytes += cid.Size()
-			}
+			lacking.add(cid, c.store.BelongsOnDrive(cid))
 		}
 		return nil
 	})

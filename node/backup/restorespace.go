@@ -14,13 +14,13 @@ import (
 
 	"ringbin/node/internal/disk"
 	"ringbin/storage"
-	"ringbin/storage/blob"
 )
 
 // Figures for the space that a restore needs in the data directory.
 const (
 	restoreFloorBytes = 8 << 20 // stays free, because the databases do not survive a full disk
 	bytesPerBlob      = 100     // for its rows in the store
+	bytesPerFile      = 2 << 10 // on a drive, for the unused part of its last block
 	compressionSample = 64      // small blobs
 
 	// A memtable of the store takes a share of the free space. Its logs and the ballast take that of several memtables.
@@ -52,7 +52,6 @@ func (r *restore) memTableBytes() int64 {
 type lackingContent struct {
 	largeBlobs, largeBytes int64
 	smallBlobs, smallBytes int64
-	mediumBytes            int64         // the part of largeBytes that passes through the data directory
 	sample                 []storage.CID // a random choice of the small ones
 }
 
@@ -98,10 +97,9 @@ func (c *contentRestore) checkSpace(ctx context.Context, lacking lackingContent)
 	}
 	needed += (lacking.largeBlobs + lacking.smallBlobs) * bytesPerBlob
 	needed += logMemTables * c.memTable
-	needed += min(lacking.mediumBytes, blob.MediumBacklogBytes)
 	if len(c.o.Drives) == 0 {
 		needed += large
-	} else if err := c.requireDriveSpace(large); err != nil {
+	} else if err := c.requireDriveSpace(large + lacking.largeBlobs*bytesPerFile); err != nil {
 		return err
 	}
 

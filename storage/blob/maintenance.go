@@ -44,6 +44,7 @@ func (s *Store) runMaintenance(ctx context.Context, v view) {
 	} else {
 		s.counts.counted.Store(true)
 	}
+	close(s.countEnded)
 	for _, cid := range pending {
 		unlock := s.locks.lock(cid)
 		if err := s.resolvePendingIndexRow(ctx, cid); err != nil {

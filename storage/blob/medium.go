@@ -48,12 +48,48 @@ func (s *Store) CheckRepairRoom(cid storage.CID) error {
 }
 
 func (s *Store) putMedium(ctx context.Context, cid storage.CID, body io.Reader, m Mark) (storage.BlobInfo, error) {
+	if s.opts.MediumToDrives && s.medium.isEnabled() && s.usesDrives() {
+		return s.putMediumOnDrive(ctx, cid, body, m)
+	}
 	if _, isUpload := body.(verifiedBody); !isUpload {
 		if err := s.CheckRepairRoom(cid); err != nil {
 			return storage.BlobInfo{}, err
 		}
 	}
 	return s.putSmall(ctx, cid, body, m)
+}
+
+func (s *Store) putMediumOnDrive(ctx context.Context, cid storage.CID, body io.Reader, m Mark) (storage.BlobInfo, error) {
+	if err := s.space.checkNotFull(); err != nil { // for its index row
+		return storage.BlobInfo{}, err
+	}
+	return s.putLarge(ctx, cid, body, m)
+}
+
+// MoveAllToDrives moves the blobs that belong on the drives out of the database, without the pauses of the background
+// work, and frees their space. The files that it frees are gone once the store is closed.
+func (s *Store) MoveAllToDrives(ctx context.Context) error {
+	p := s.newMovePass(ctx, inDatabase)
+	err := s.forEachBlobAt(ctx, s.lay.mediumMin, func(place drive.ID) bool { return place == inDatabase }, func(l listed) error {
+		if !s.BelongsOnDrive(l.CID) {
+			return nil
+		}
+		return p.move(l.CID)
+	})
+	if err := p.finish(err); err != nil && !isCorruptOnly(err) {
+		return err
+	}
+
+	select {
+	case <-s.countEnded: // Reclaim needs the count
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+	if err := s.flush(ctx); err != nil {
+		return err
+	}
+	_, err = s.Reclaim(ctx)
+	return err
 }
 
 // replaceRowsWithFile makes a durable file the copy of a medium blob that was in the database. It needs no fsync: after
