@@ -166,7 +166,7 @@ func (b *backup) run(ctx context.Context) error {
 	if parent == "" {
 		return err
 	}
-	return withWorkDir(parent, func(dir string) error {
+	return withWorkDir(ctx, parent, func(dir string) error {
 		moved := *b.target
 		moved.useWorkDir(ctx, vfs.Default, dir)
 		b.target = &moved

@@ -414,9 +414,9 @@ func TestOnlyAbandonedWorkDirsAreRemoved(t *testing.T) {
 	t.Parallel()
 	parent := t.TempDir()
 	killed, foreign := filepath.Join(parent, workDirPrefix+"1"), filepath.Join(parent, workDirPrefix+"of-the-user")
-	err := withWorkDir(parent, func(string) error {
+	err := withWorkDir(t.Context(), parent, func(string) error {
 		return errors.Join(os.Mkdir(killed, 0o700), os.Mkdir(foreign, 0o700), os.WriteFile(filepath.Join(killed, ownerFile), nil, 0o600),
-			withWorkDir(parent, func(string) error {
+			withWorkDir(t.Context(), parent, func(string) error {
 				left, err := filepath.Glob(filepath.Join(parent, "*"))
 				if len(left) != 3 || slices.Contains(left, killed) {
 					t.Errorf("left: %q", left)

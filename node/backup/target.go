@@ -150,7 +150,10 @@ func (tg *target) withLockAndWorkDir(ctx context.Context, u use, parent string, 
 		parent = tg.spareWorkParent()
 	}
 	return tg.files.withLock(ctx, u, func(ctx context.Context) error {
-		return withWorkDir(parent, func(dir string) error {
+		if spare := tg.spareWorkParent(); spare != "" { // an earlier command may have worked there
+			removeAbandonedWorkDirs(spare)
+		}
+		return withWorkDir(ctx, parent, func(dir string) error {
 			tg.useWorkDir(ctx, vfs.Default, dir)
 			return work(ctx)
 		})

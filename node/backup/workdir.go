@@ -33,6 +33,7 @@ const codeWorkDirFull = "work_directory_full"
 
 // hasTempDir is false in a container whose root file system is read-only, for example.
 func hasTempDir() bool {
+	removeAbandonedWorkDirs(os.TempDir()) // they may fill it
 	probe, err := os.MkdirTemp("", workDirPrefix)
 	if err != nil {
 		return false
@@ -68,7 +69,7 @@ func workDirError(dir string, err error) error {
 }
 
 // withWorkDir calls `work` with a new directory in `parent`, or in the system's temporary directory for "".
-func withWorkDir(parent string, work func(dir string) error) error {
+func withWorkDir(ctx context.Context, parent string, work func(dir string) error) error {
 	parent = cmp.Or(parent, os.TempDir())
 	removeAbandonedWorkDirs(parent)
 	if err := checkWorkSpace(parent, 0); err != nil {
@@ -78,6 +79,7 @@ func withWorkDir(parent string, work func(dir string) error) error {
 	if err != nil {
 		return workDirError(parent, err)
 	}
+	defer removeAtExit(ctx, dir)()
 	lock := flock.New(filepath.Join(dir, ownerFile+".new"), flock.SetFlag(os.O_CREATE|os.O_RDWR))
 	if lock.Lock() == nil { // the file gets its name only while it is locked
 		_ = os.Rename(lock.Path(), filepath.Join(dir, ownerFile)) // otherwise no other process removes the directory

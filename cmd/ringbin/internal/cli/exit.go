@@ -22,11 +22,15 @@ const LastLineWait = 500 * time.Millisecond
 // ExitIfFull returns a context for the package backup that makes the process exit if a database finds its volume full,
 // because that would wait indefinitely. The functions in `before` run first.
 func ExitIfFull(ctx context.Context, before ...func()) context.Context {
-	return backup.WithOnFatal(ctx, func(err error) {
+	var watched context.Context
+	watched = backup.WithOnFatal(ctx, func(err error) {
 		for _, f := range before {
 			f()
 		}
+		watchdog.Arm(ctx, CloseRest, err) // the disk may hang
+		backup.PrepareExit(watched)
 		watchdog.Arm(ctx, 0, err)
 		<-ctx.Done() // the database must not go on before the process has exited
 	})
+	return watched
 }
