@@ -45,7 +45,7 @@ const (
 	RestoreWork  = "restore.tmp" // the metadata of a backup that is being restored
 	RecoverWork  = "recover.tmp" // a copy of the metadata, to which a recovery applies the Raft log first
 
-	// ForgottenSuffix ends the names of Meta and Raft while they are being removed.
+	// ForgottenSuffix ends the names of Meta and Raft if a release up to 1.4.0 was interrupted while it removed them.
 	ForgottenSuffix = ".forgotten"
 
 	// Format versions of node.json. A node writes FormatLeveled once its cluster uses features that ringbin's
@@ -55,6 +55,9 @@ const (
 	FormatStandby   = 3 // no node may start: it would delete the metadata, and then the content
 	FormatRestoring = 4 // only a restore may use the directory, which is incomplete
 	FormatJournal   = 5 // the Raft log may have a journal, whose entries versions up to 1.4.0 would ignore
+	FormatResetting = 6 // only "cluster rejoin" may use the directory, whose Raft log is incomplete
+
+	formatNewest = FormatResetting
 )
 
 // FormatForLevel returns the format of node.json for a node whose cluster is at the given feature
@@ -108,6 +111,20 @@ type Identity struct {
 	// ReplacedBy is a cluster at the other site that was promoted in place of this node's, without such a handover.
 	ReplacedBy string `json:"replaced_by,omitempty"`
 }
+
+// OtherMembers returns the addresses of the other members in the node's last run, sorted.
+func (id Identity) OtherMembers() (addrs []string) {
+	for peer, addr := range id.Peers {
+		if peer != id.Node && !slices.Contains(id.Removed, peer) {
+			addrs = append(addrs, addr)
+		}
+	}
+	slices.Sort(addrs)
+	return addrs
+}
+
+// IsAlone reports whether the node is known to have been its cluster's only member.
+func (id Identity) IsAlone() bool { return len(id.Peers) > 0 && len(id.OtherMembers()) == 0 }
 
 // Dir is the data directory of a node, locked for one process.
 type Dir struct {
@@ -175,9 +192,12 @@ func (d *Dir) loadOrCreateIdentity() error {
 	return d.handleLostData()
 }
 
-// readIdentity reads node.json, and refuses an unfinished restore.
+// readIdentity reads node.json, and refuses an unfinished restore or reset.
 func (d *Dir) readIdentity() error {
 	if err := d.readAnyIdentity(); err != nil {
+		return err
+	}
+	if err := d.refuseUnfinishedReset(); err != nil {
 		return err
 	}
 	return d.refuseUnfinishedRestore()
@@ -199,10 +219,13 @@ func (d *Dir) handleLostData() error {
 	if d.id.Cluster == "" {
 		return nil
 	}
+	if !d.Exists(Raft) && d.id.IsAlone() && d.HasEntries(Meta) {
+		return nil // no other node has that metadata, so the start fails at the Raft log instead
+	}
 	if !d.Exists(Raft) {
 		// Remove the metadata too. The cluster that this node joins next may have a different history, for
 		// example if an operator has restored a backup or recovered the cluster after it lost its majority.
-		if err := d.fs.RemoveAll(d.Path(Meta)); err != nil && !isNotExist(err) {
+		if err := d.eraseOwnEntries(Meta); err != nil {
 			return storage.E("datadir.handleLostData", storage.KindInternal, err)
 		}
 		d.id = Identity{Format: FormatReleased, Node: NewNodeID(), Incarnation: 1, Peers: d.id.Peers}
@@ -379,7 +402,9 @@ func isNotExist(err error) bool { return errors.Is(err, iofs.ErrNotExist) }
 // KindNotFound if there is no node.json. It returns KindConflict (data_dir_in_use) if
 // another process uses the directory, and KindCorrupt (identity_damaged) if node.json is
 // damaged.
-func OpenExisting(path string) (*Dir, error) {
+func OpenExisting(path string) (*Dir, error) { return openExisting(path, (*Dir).readMemberIdentity) }
+
+func openExisting(path string, load func(*Dir) error) (*Dir, error) {
 	const op = "datadir.OpenExisting"
 	fs := InheritingFS(vfs.Default)
 	d := &Dir{fs: fs, path: path}
@@ -395,7 +420,7 @@ func OpenExisting(path string) (*Dir, error) {
 		return nil, err
 	}
 	d.lock = lock
-	if err := d.readMemberIdentity(); err != nil {
+	if err := load(d); err != nil {
 		return nil, errors.Join(err, lock.Close())
 	}
 	return d, nil
@@ -496,8 +521,8 @@ func decodeIdentity(b []byte, path string) (Identity, error) {
 			Text: path + " is damaged, and contains this node's identity: restore a good copy of the file, or move the data directory away and join as a new node",
 		}
 	}
-	if id.Format < FormatReleased || id.Format > FormatJournal {
-		return id, storage.E(op, storage.KindConflict, fmt.Errorf("%s has format %d, but this version supports only %d", path, id.Format, FormatJournal))
+	if id.Format < FormatReleased || id.Format > formatNewest {
+		return id, storage.E(op, storage.KindConflict, fmt.Errorf("%s has format %d, but this version supports only %d", path, id.Format, formatNewest))
 	}
 	return id, nil
 }

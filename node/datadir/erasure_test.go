@@ -36,11 +36,12 @@ func TestWhenANodeErasesItsMetadata(t *testing.T) {
 		"no member yet":            {FormatLeveled, "", "", true, false},
 		"standby":                  {FormatStandby, "c", "", false, false},
 		"unfinished restore":       {FormatRestoring, "c", "", false, false},
-		"newer format":             {FormatJournal + 1, "c", "", false, false},
+		"unfinished reset":         {FormatResetting, "c", "", false, false},
+		"newer format":             {formatNewest + 1, "c", "", false, false},
 		"node without identity":    {0, "", "", true, false},
 		"standby without identity": {0, "", "standby/a", false, false},
 	} {
-		fs := directoryWith(t, Identity{Format: c.format, Cluster: c.cluster}, "meta/marker.manifest.1 "+c.entries)
+		fs := directoryWith(t, Identity{Format: c.format, Cluster: c.cluster}, "meta/db-1/marker.manifest.1 "+c.entries)
 		_, err := Open(fs, "data")
 		_, statErr := fs.Stat("data/meta")
 		if (err == nil) != c.opens || isNotExist(statErr) != c.erases {
