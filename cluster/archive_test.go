@@ -148,10 +148,10 @@ func TestLongLogNeedsNoSnapshot(t *testing.T) {
 		}
 		tt.checkAgreement()
 		damage(rebuilt.raft.log.archive)
-		if _, err := rebuilt.raft.log.startingPoint(0); !errors.Is(err, errSegmentCorrupt) {
+		if _, err := rebuilt.raft.log.startingPoint(0); !errors.Is(err, errEntryChecksum) {
 			t.Errorf("a rebuild from the damaged archive: %v", err)
 		}
-		if err := node.raft.VerifyHistory(t.Context()); !errors.Is(err, errSegmentCorrupt) {
+		if err := node.raft.VerifyHistory(t.Context()); !errors.Is(err, errEntryChecksum) {
 			t.Errorf("the check of the damaged archive: %v", err)
 		}
 		time.Sleep(time.Second)

@@ -2,10 +2,12 @@ package cluster
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"runtime/debug"
 	"sync"
 	"time"
 
@@ -40,7 +42,40 @@ func openBoltLog(path string, guard *writeGuard) (*boltLog, error) {
 	if err := b.removeCopy(); err != nil {
 		return nil, err
 	}
+	if info, err := os.Stat(path); err == nil && info.Size() > 0 { // otherwise bbolt creates it
+		if err := checkBoltFile(path); err != nil {
+			return nil, err
+		}
+	}
 	return b, b.open()
+}
+
+// checkBoltFile returns nil only if bbolt can safely open the file.
+func checkBoltFile(path string) error {
+	warmPageCache(path)
+	checkKey := func(key, _ []byte) error {
+		if len(key) != 8 {
+			return errors.New("an entry has an invalid key")
+		}
+		return nil
+	}
+	checkValue := func(key, value []byte) error { // Raft would take a value under a damaged key for absent
+		_, err := cutChecksum(key, value)
+		return err
+	}
+	return readBoltPages(path, checkKey, checkValue)
+}
+
+// decodeBoltEntry decodes an entry as raft-boltdb stores it.
+func decodeBoltEntry(key, value []byte) (*raft.Log, error) {
+	e := new(raft.Log)
+	if err := decodeMsgpack(value, e); err != nil {
+		return nil, err
+	}
+	if len(key) != 8 || binary.BigEndian.Uint64(key) != e.Index {
+		return nil, errors.New("an entry has an invalid key")
+	}
+	return e, cutEntryChecksum(e)
 }
 
 // boltOptions keep the list of free pages in memory only. Writing it at each commit would cost more than the entries,
@@ -96,6 +131,9 @@ func (b *boltLog) dropDeleted(context.Context) error {
 			copyErr = fmt.Errorf("copy raft log: %w", errors.Join(copyErr, b.removeCopy()))
 		}
 	}
+	if IsDamage(copyErr) {
+		fatal, copyErr = copyErr, nil
+	}
 	if fatal == nil {
 		fatal = b.reopen()
 	}
@@ -110,6 +148,9 @@ func (b *boltLog) writeCopy() error {
 	if err := b.removeCopy(); err != nil {
 		return err
 	}
+	if err := checkBoltFile(b.path); err != nil {
+		return err
+	}
 	from, err := bbolt.Open(b.path, 0o600, boltOptions(true))
 	if err != nil {
 		return err
@@ -121,27 +162,48 @@ func (b *boltLog) writeCopy() error {
 	return errors.Join(err, from.Close())
 }
 
-func (b *boltLog) hold() (release func()) {
+// use calls the store. A page that is damaged while the node runs makes bbolt panic, or fails the memory that maps it.
+func (b *boltLog) use(call func() error) (err error) {
 	b.mu.RLock()
-	return b.mu.RUnlock
+	defer b.mu.RUnlock()
+	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	defer func() {
+		p := recover()
+		if p == nil {
+			return
+		}
+		err = damageIn(b.path, fmt.Errorf("%v", p))
+		if b.guard.report != nil {
+			b.guard.report(err)
+		}
+	}()
+	return call()
 }
 
 // FirstIndex implements raft.LogStore.
-func (b *boltLog) FirstIndex() (uint64, error) {
-	defer b.hold()()
-	return b.store.FirstIndex()
+func (b *boltLog) FirstIndex() (index uint64, err error) {
+	err = b.use(func() error {
+		index, err = b.store.FirstIndex()
+		return err
+	})
+	return index, err
 }
 
 // LastIndex implements raft.LogStore.
-func (b *boltLog) LastIndex() (uint64, error) {
-	defer b.hold()()
-	return b.store.LastIndex()
+func (b *boltLog) LastIndex() (index uint64, err error) {
+	err = b.use(func() error {
+		index, err = b.store.LastIndex()
+		return err
+	})
+	return index, err
 }
 
 // GetLog implements raft.LogStore.
 func (b *boltLog) GetLog(index uint64, l *raft.Log) error {
-	defer b.hold()()
-	return b.store.GetLog(index, l)
+	if err := b.use(func() error { return b.store.GetLog(index, l) }); err != nil {
+		return err
+	}
+	return cutEntryChecksum(l)
 }
 
 // StoreLog implements raft.LogStore.
@@ -149,42 +211,43 @@ func (b *boltLog) StoreLog(l *raft.Log) error { return b.StoreLogs([]*raft.Log{l
 
 // StoreLogs implements raft.LogStore.
 func (b *boltLog) StoreLogs(logs []*raft.Log) error {
-	defer b.hold()()
-	return b.store.StoreLogs(logs)
+	return b.use(func() error { return b.store.StoreLogs(withEntryChecksums(logs)) })
 }
 
 // DeleteRange implements raft.LogStore.
 func (b *boltLog) DeleteRange(first, last uint64) error {
-	defer b.hold()()
-	return b.store.DeleteRange(first, last)
+	return b.use(func() error { return b.store.DeleteRange(first, last) })
 }
 
 // Set implements raft.StableStore.
 func (b *boltLog) Set(key, value []byte) error {
-	defer b.hold()()
-	return b.store.Set(key, value)
+	return b.use(func() error { return b.store.Set(key, value) })
 }
 
 // Get implements raft.StableStore.
-func (b *boltLog) Get(key []byte) ([]byte, error) {
-	defer b.hold()()
-	return b.store.Get(key)
+func (b *boltLog) Get(key []byte) (value []byte, err error) {
+	err = b.use(func() error {
+		value, err = b.store.Get(key)
+		return err
+	})
+	return value, err
 }
 
 // SetUint64 implements raft.StableStore.
 func (b *boltLog) SetUint64(key []byte, value uint64) error {
-	defer b.hold()()
-	return b.store.SetUint64(key, value)
+	return b.use(func() error { return b.store.SetUint64(key, value) })
 }
 
 // GetUint64 implements raft.StableStore.
-func (b *boltLog) GetUint64(key []byte) (uint64, error) {
-	defer b.hold()()
-	return b.store.GetUint64(key)
+func (b *boltLog) GetUint64(key []byte) (value uint64, err error) {
+	err = b.use(func() error {
+		value, err = b.store.GetUint64(key)
+		return err
+	})
+	return value, err
 }
 
 // Close implements io.Closer.
 func (b *boltLog) Close() error {
-	defer b.hold()()
-	return b.store.Close()
+	return b.use(func() error { return b.store.Close() })
 }

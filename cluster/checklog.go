@@ -1,15 +1,11 @@
 package cluster
 
 import (
-	"encoding/json"
+	"context"
 	"errors"
 	"fmt"
-	"hash/crc64"
-	"io"
+	iofs "io/fs"
 	"log/slog"
-	"os"
-	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -18,7 +14,7 @@ import (
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
 	"go.etcd.io/bbolt"
 
-	"ringbin/storage"
+	"ringbin/storage/pebbledb"
 )
 
 // LogSummary describes the Raft log that CheckLog read.
@@ -28,6 +24,11 @@ type LogSummary struct {
 	Term     uint64 `json:"term"`
 	Commands int64  `json:"commands"`
 	Snapshot uint64 `json:"snapshot_index"` // index of the newest snapshot; 0: none
+
+	// Damaged is set if a problem keeps the node from starting. It repairs the others with its next snapshot.
+	Damaged bool `json:"damaged,omitempty"`
+	// Denied is set if a file could not be checked for lack of permission.
+	Denied bool `json:"-"`
 }
 
 // logProblemsMax is the maximum number of bad entries that CheckLog reports.
@@ -38,129 +39,88 @@ const logProblemsMax = 100
 // newest snapshot and the end of the log. It passes the data of each command to the callback
 // `check`, and a description of each problem to the callback `problem`.
 func CheckLog(dir string, check func(command []byte) error, problem func(string)) LogSummary {
-	c := &logCheck{dir: dir, check: check, problem: problem}
-	kind, err := detectLogKind(vfs.Default, dir)
-	if err != nil {
-		c.reportProblem("%v", err)
-		return c.sum
-	}
-	checkStore := c.checkBolt
-	if kind == LogPebble {
-		checkStore = c.checkPebble
-	}
-	if err := checkStore(); err != nil && !errors.Is(err, errTooMany) {
-		c.reportProblem("%v", err)
+	c := &logCheck{o: LogOptions{FS: vfs.Default, Dir: dir, Logger: slog.New(slog.DiscardHandler)}, check: check, problem: problem}
+	c.checkSnapshots()
+	if err := c.checkDatabase(); !errors.Is(err, errTooMany) {
+		c.reportProblem(err)
 	}
 	return c.sum
 }
 
 type logCheck struct {
-	dir     string
+	o       LogOptions
 	check   func([]byte) error
 	problem func(string)
 	sum     LogSummary
-	newest  position // of the newest intact snapshot
-}
-
-// recordSnapshot records an intact snapshot.
-func (c *logCheck) recordSnapshot(at position) {
-	if at.index > c.newest.index {
-		c.newest, c.sum.Snapshot = at, at.index
-	}
+	newest  position // of the newest snapshot
 }
 
 var errTooMany = errors.New("too many problems")
 
-func (c *logCheck) reportProblem(format string, args ...any) {
-	c.problem("raft log: " + fmt.Sprintf(format, args...))
-}
-
-// runRecoveringPanic calls check and turns a panic into an error, because bbolt panics on corrupt pages.
-func (c *logCheck) runRecoveringPanic(check func() error) (err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("%s: %v", raftFile, p)
-		}
-	}()
-	return check()
-}
-
-// checkBolt checks a directory with a bbolt log.
-func (c *logCheck) checkBolt() error {
-	c.checkSnapshots()
-	path := filepath.Join(c.dir, raftFile)
-	warmPageCache(path)
-	if err := c.runRecoveringPanic(func() error { return c.checkPages(path) }); err != nil {
-		return err // entries on corrupt pages can't be read
+// reportProblem does nothing for nil.
+func (c *logCheck) reportProblem(err error) {
+	c.sum.Denied = c.sum.Denied || errors.Is(err, iofs.ErrPermission)
+	if damage, found := errors.AsType[*DamageError](err); found {
+		c.sum.Damaged = true
+		err = damage
 	}
-	return c.runRecoveringPanic(func() (err error) {
-		bolt, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: readOnlyBoltOptions(), MsgpackUseNewTimeFormat: true})
-		if err != nil {
-			return fmt.Errorf("open: %w", err)
-		}
-		defer func() { err = errors.Join(err, bolt.Close()) }()
-		return c.checkEntries(bolt)
-	})
-}
-
-// checkPebble checks a directory with a Pebble log. Pebble verifies the checksum of
-// each block that it reads.
-func (c *logCheck) checkPebble() error {
-	snaps := &snapshotFiles{fs: vfs.Default, dir: filepath.Join(c.dir, snapshotsDir)}
-	list, err := snaps.List()
 	if err != nil {
-		c.reportProblem("%v", err)
+		c.problem("raft log: " + strings.ReplaceAll(err.Error(), "\n", "; "))
 	}
-	for _, s := range list {
-		_, from, err := snaps.Open(s.ID)
-		if err != nil {
-			c.reportProblem("%v", err)
-			continue
-		}
-		_ = from.Close() // an error does not matter after reading
-		c.recordSnapshot(position{s.Index, s.Term})
+}
+
+// reportDamage reports a fault of the database.
+func (c *logCheck) reportDamage(format string, args ...any) {
+	c.reportProblem(damageIn(c.o.databasePath(), fmt.Errorf(format, args...)))
+}
+
+func (c *logCheck) checkDatabase() (err error) {
+	if c.o.Kind, err = detectLogKind(c.o.FS, c.o.Dir); err != nil {
+		return err
 	}
-	log, err := openPebbleLog(LogOptions{FS: vfs.Default, Dir: c.dir, Logger: slog.New(slog.DiscardHandler)}, true)
+	if err := requireDatabase(c.o); err != nil {
+		return err
+	}
+	db, err := c.openDatabase()
 	if err != nil {
 		return err
 	}
-	return errors.Join(c.checkEntries(log), log.Close())
+	return errors.Join(blameIfCorrupt(c.o.databasePath(), c.checkEntries(db)), db.Close())
+}
+
+func (c *logCheck) openDatabase() (raftDisk, error) {
+	if c.o.Kind == LogPebble {
+		if err := pebbledb.Check(context.Background(), c.o.FS, c.o.databasePath(), nil); err != nil {
+			return nil, blameIfCorrupt(c.o.databasePath(), err)
+		}
+		return openPebbleLog(c.o, true)
+	}
+
+	path := c.o.databasePath()
+	if err := checkBoltFile(path); err != nil {
+		return nil, err
+	}
+	store, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: readOnlyBoltOptions(), MsgpackUseNewTimeFormat: true})
+	return &boltLog{path: path, guard: new(writeGuard), store: store}, err
 }
 
 func readOnlyBoltOptions() *bbolt.Options {
 	return &bbolt.Options{ReadOnly: true, Timeout: time.Second}
 }
 
-func (c *logCheck) checkPages(path string) error {
-	db, err := bbolt.Open(path, 0o600, readOnlyBoltOptions())
-	if err != nil {
-		return fmt.Errorf("open: %w", err)
-	}
-	err = db.View(func(tx *bbolt.Tx) error {
-		var errs []error
-		for err := range tx.Check() {
-			errs = append(errs, err)
-		}
-		return errors.Join(errs...)
-	})
-	return errors.Join(err, db.Close())
-}
-
 func (c *logCheck) checkEntries(db raftDisk) error {
-	disk, err := readJournal(vfs.Default, c.dir, db, nil)
+	disk, err := readJournal(c.o.FS, c.o.Dir, db, nil)
 	if err != nil {
 		return err
 	}
-	if damage, found := errors.AsType[*storage.Error](disk.damage); found {
-		c.reportProblem("%s: %v", damage.Text, damage.Err)
-	}
+	c.reportProblem(disk.damage)
 
 	stable := checkedStable{disk}
 	for _, fault := range checkStoredVote(stable) {
-		c.reportProblem("%v", fault)
+		c.reportDamage("%w", fault)
 	}
 	if c.sum.Term, err = stable.GetUint64(keyCurrentTerm); err != nil {
-		c.reportProblem("its term: %v", err)
+		c.reportDamage("its term: %w", err)
 	}
 	bad, term := 0, uint64(0)
 	c.sum.First, c.sum.Last, err = readEntries(disk, c.newest, c.check, func(e *raft.Log, fault error) error {
@@ -172,38 +132,40 @@ func (c *logCheck) checkEntries(db raftDisk) error {
 			return nil
 		}
 		if bad++; bad > logProblemsMax {
-			c.reportProblem("more than %d bad entries; further ones are not listed", logProblemsMax)
+			c.reportDamage("more than %d bad entries; further ones are not listed", logProblemsMax)
 			return errTooMany
 		}
-		c.problem(fault.Error())
+		c.reportDamage("%w", fault)
 		return nil
 	})
 	if err != nil {
 		return err
 	}
-	if err := c.checkArchive(stable); err != nil {
-		return err
-	}
-	switch {
-	case c.sum.First > c.sum.Snapshot+1:
-		c.reportProblem("it begins at %d, and the newest snapshot ends at %d: entries between are missing", c.sum.First, c.sum.Snapshot)
-	case c.sum.First == 0 && c.sum.Snapshot == 0:
-		c.reportProblem("it is empty, and there is no snapshot")
-	}
 	if term > c.sum.Term {
-		c.reportProblem("its last entry is of term %d, and the node's term is %d", term, c.sum.Term)
+		c.reportDamage("its last entry is of term %d, and the node's term is %d", term, c.sum.Term)
 	}
-	return nil
+	if c.sum.First == 0 && c.sum.Snapshot == 0 {
+		c.reportDamage("%w", errNoEntries)
+	}
+	return c.checkArchive(stable)
 }
 
 // checkArchive checks the archived entries that lead up to those in the database, and extends the summary by them.
 func (c *logCheck) checkArchive(stable raft.StableStore) error {
-	a, err := openArchive(vfs.Default, c.dir, stable)
+	a, err := openArchive(c.o.FS, c.o.Dir, stable)
 	if err != nil || c.sum.First == 0 {
 		return err
 	}
 	last := c.sum.First - 1
 	c.sum.First = a.firstLeadingTo(last)
+	if c.sum.First > c.sum.Snapshot+1 {
+		gap := fmt.Errorf("it begins at %d, and the newest snapshot ends at %d: entries between are missing", c.sum.First, c.sum.Snapshot)
+		if last > a.lastIndex() {
+			gap = damageIn(c.o.databasePath(), gap)
+		}
+		c.reportProblem(gap)
+	}
+
 	for i := c.sum.First; i <= last; i++ {
 		var e raft.Log
 		if err := a.read(i, &e); err != nil {
@@ -216,56 +178,22 @@ func (c *logCheck) checkArchive(stable raft.StableStore) error {
 	return nil
 }
 
-// checkSnapshots checks all complete snapshots of a bbolt log. It does not use
-// Raft's own store, which writes to the directory when it is opened.
 func (c *logCheck) checkSnapshots() {
-	dirs, err := filepath.Glob(filepath.Join(c.dir, "snapshots", "*", "meta.json"))
-	if err != nil {
-		c.reportProblem("%v", err)
-	}
-	slices.Sort(dirs)
-	for _, path := range dirs {
-		dir := filepath.Dir(path)
-		if strings.HasSuffix(dir, ".tmp") {
-			continue // the snapshot is unfinished
+	all, err := inspectSnapshots(c.o.FS, c.o.Dir)
+	c.reportProblem(err)
+	for i, s := range all {
+		if i == 0 {
+			c.newest, c.sum.Snapshot = s.at, s.at.index
 		}
-		at, err := checkSnapshotDir(dir)
-		if err != nil {
-			c.reportProblem("snapshot %s: %v", filepath.Base(dir), err)
-			continue
-		}
-		c.recordSnapshot(at)
-	}
-}
 
-// checkSnapshotDir compares a snapshot with the checksum in its meta.json, and
-// returns the position of its last entry.
-func checkSnapshotDir(dir string) (position, error) {
-	var m struct {
-		Index uint64
-		Term  uint64
-		Size  int64
-		CRC   []byte
+		if s.fault != nil && i == 0 {
+			c.reportProblem(s.fault)
+		} else if s.fault != nil {
+			c.reportProblem(fmt.Errorf("the older snapshot %s: %w", s.descriptionPath(), errors.Unwrap(s.fault)))
+		} else if from, err := s.openContent(c.o.FS); err != nil {
+			c.reportProblem(fmt.Errorf("snapshot %s: %w", s.path, err))
+		} else {
+			_ = from.Close() // an error does not matter after reading
+		}
 	}
-	b, err := os.ReadFile(filepath.Join(dir, "meta.json"))
-	if err == nil {
-		err = json.Unmarshal(b, &m)
-	}
-	if err != nil {
-		return position{}, storage.E("cluster.checkSnapshotDir", storage.KindCorrupt, err)
-	}
-	f, err := os.Open(filepath.Join(dir, "state.bin"))
-	if err != nil {
-		return position{}, storage.E("cluster.checkSnapshotDir", storage.KindCorrupt, err)
-	}
-	defer func() { _ = f.Close() }() // an error does not matter after reading
-	h := crc64.New(crc64.MakeTable(crc64.ECMA))
-	n, err := io.Copy(h, f)
-	if err == nil && (n != m.Size || string(h.Sum(nil)) != string(m.CRC)) {
-		err = fmt.Errorf("%d bytes fail their checksum", n)
-	}
-	if err != nil {
-		return position{}, storage.E("cluster.checkSnapshotDir", storage.KindCorrupt, err)
-	}
-	return position{m.Index, m.Term}, nil
 }

@@ -33,7 +33,7 @@ func TestBoltLogUsesReserve(t *testing.T) {
 	log.RetryWhenDiskFull(&reserve)
 	for _, err := range []error{
 		log.entries.StoreLog(&raft.Log{Index: 1, Term: 1}), log.entries.DeleteRange(1, 1),
-		log.disk.Set([]byte("a"), []byte("b")), log.disk.SetUint64([]byte("c"), 1), log.db.dropDeleted(t.Context()), log.Close(),
+		log.stable.Set([]byte("a"), []byte("b")), log.stable.SetUint64([]byte("c"), 1), log.db.dropDeleted(t.Context()), log.Close(),
 	} {
 		if err != nil {
 			t.Fatal(err)

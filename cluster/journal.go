@@ -72,7 +72,7 @@ type journaledLog struct {
 	payload, record []byte
 	isBeingCreated  bool
 	retryAt         time.Time
-	damage          error // KindCorrupt; nil: the journal is intact
+	damage          error // KindCorrupt with a [*DamageError]; nil: the journal is intact
 
 	// These change only under writeLock.
 	inUse atomic.Bool
@@ -142,11 +142,7 @@ func openJournal(fs vfs.FS, dir string, db raftDisk, guard *writeGuard) (*journa
 }
 
 func (j *journaledLog) damageError(cause error) error {
-	return &storage.Error{
-		Op: "cluster.damageError", Kind: storage.KindCorrupt, Err: cause,
-		Text: j.path + " is missing or damaged, and had the newest entries of the Raft log: " +
-			`run "ringbin cluster rejoin" on this node, or "ringbin cluster recover" if it is the only one (docs/operate/troubleshooting.md#damaged-journal)`,
-	}
+	return storage.E("cluster.damageError", storage.KindCorrupt, damageIn(j.path, cause))
 }
 
 func (j *journaledLog) readState() error {

@@ -680,7 +680,7 @@ func TestPurgeAndCloseRemoveTheJournal(t *testing.T) {
 		t.Fatal("the journal is not in use")
 	}
 
-	const damaged = damagedJournalPrefix + "1"
+	const damaged = journalFile + damagedInfix + "1"
 	mustSucceed(t, os.WriteFile(filepath.Join(node.dir, damaged), []byte("retired secret"), 0o600))
 	mustSucceed(t, node.raft.Purge(t.Context(), through))
 	if hasSecret(journalFile) || hasSecret(raftFile) || hasSecret(damaged) {

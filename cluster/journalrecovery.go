@@ -3,15 +3,11 @@ package cluster
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/hashicorp/raft"
 
 	"ringbin/storage/durable"
 )
-
-// damagedJournalPrefix begins the name of a damaged journal that a recovery has given up. The recovery's index follows.
-const damagedJournalPrefix = journalFile + ".damaged-"
 
 // salvage returns the consecutive entries from an index on that are intact in a damaged journal.
 func (j *journaledLog) salvage(first uint64) ([]*raft.Log, error) {
@@ -46,6 +42,16 @@ func (m journalImage) intactEntries(salt uint64) (entries []*raft.Log) {
 	return entries
 }
 
+// salts returns the salts of the records.
+func (m journalImage) salts() (salts []uint64) {
+	for block := range len(m) / blockBytes {
+		if head, found := m.firstIntactHead(block); found && head.length > 0 && !slices.Contains(salts, head.salt) {
+			salts = append(salts, head.salt)
+		}
+	}
+	return salts
+}
+
 // storeForRecovery appends entries even if the journal is damaged, which it then sets aside. Until the last step, the damage
 // keeps the node from starting, so it never runs with a shorter log but without those entries.
 func (j *journaledLog) storeForRecovery(logs []*raft.Log) error {
@@ -73,7 +79,7 @@ func (j *journaledLog) keepDamagedCopy(recoveryIndex uint64) error {
 	if err != nil || len(image) == 0 {
 		return err
 	}
-	name := fmt.Sprint(damagedJournalPrefix, recoveryIndex)
+	name := fmt.Sprint(journalFile, damagedInfix, recoveryIndex)
 	return durable.WriteFile(j.fs, j.fs.PathJoin(j.fs.PathDir(j.path), name), image)
 }
 
@@ -86,10 +92,10 @@ func (j *journaledLog) removeDamagedCopies() error {
 	}
 
 	for _, name := range names {
-		if !strings.HasPrefix(name, damagedJournalPrefix) {
+		if !isSetAside(name) {
 			continue
 		}
-		if err := j.fs.Remove(j.fs.PathJoin(dir, name)); err != nil {
+		if err := j.fs.RemoveAll(j.fs.PathJoin(dir, name)); err != nil {
 			return err
 		}
 	}

@@ -1,19 +1,21 @@
 package cluster
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
 
+	"github.com/hashicorp/go-msgpack/v2/codec"
 	"github.com/hashicorp/raft"
 
 	"ringbin/storage"
 )
 
-// bbolt checks the headers of its pages, but not their contents. A flipped bit in a term or a vote
+// bbolt has no checksums for the contents of its pages. A flipped bit in a term or a vote
 // could let a node vote twice (invariant I15). A flipped bit in an entry would spread to nodes that
-// lack the entry. So terms and votes have a checksum, and a node reads its log's database before it
+// lack the entry. So terms, votes and entries have a checksum, and a node reads its log's database before it
 // takes part in consensus.
 
 // checkedStable is a stable store that adds a checksum to its values, and checks it when they are read.
@@ -42,6 +44,11 @@ func (s checkedStable) Get(key []byte) ([]byte, error) {
 	if err != nil || len(b) == 0 {
 		return b, err // unwrapped, because raft compares error texts
 	}
+	return cutChecksum(key, b)
+}
+
+// cutChecksum verifies a value of the stable store, and returns it without its checksum.
+func cutChecksum(key, b []byte) ([]byte, error) {
 	n := len(b) - checksumBytes
 	if n < 0 || binary.BigEndian.Uint32(b[n:]) != checksum(key, b[:n]) {
 		return nil, storage.E("cluster.Get", storage.KindCorrupt, fmt.Errorf("%s in the raft log fails its check", key))
@@ -117,7 +124,7 @@ func readEntries(logs raft.LogStore, snapshot position, intact func([]byte) erro
 			fault = fmt.Errorf("its term is %d, after one of term %d", e.Term, term)
 		}
 		if fault != nil {
-			fault = fmt.Errorf("raft log: entry %d: %w", i, fault)
+			fault = fmt.Errorf("entry %d: %w", i, fault)
 		}
 		term, e.Index = max(term, e.Term), i
 		if err := each(&e, fault); err != nil {
@@ -134,6 +141,55 @@ func checkEntry(e *raft.Log, index uint64, intact func([]byte) error) error {
 		return fmt.Errorf("it has the index %d", e.Index)
 	case e.Type == raft.LogCommand && intact != nil:
 		return intact(e.Data)
+	case e.Type == raft.LogConfiguration:
+		var c raft.Configuration
+		if err := decodeMsgpack(e.Data, &c); err != nil { // Raft would panic
+			return err
+		}
+		return checkConfiguration(c)
+	case e.Type != raft.LogCommand && len(e.Data) > 0:
+		return fmt.Errorf("it has data, and the type %v", e.Type)
 	}
 	return nil
 }
+
+func decodeMsgpack[T any](b []byte, into *T) error {
+	return codec.NewDecoderBytes(b, new(codec.MsgpackHandle)).Decode(into)
+}
+
+// entryChecksumTag begins the extensions of an entry in bbolt, which Raft does not use. The checksum follows. It is the
+// same on all nodes, so it stays right if 1.4.0, which stores none, replicates it.
+const entryChecksumTag = "crc"
+
+func entryChecksum(e *raft.Log) []byte {
+	head := binary.BigEndian.AppendUint64(nil, e.Index)
+	head = binary.BigEndian.AppendUint64(head, e.Term)
+	head = append(head, byte(e.Type))
+	return binary.BigEndian.AppendUint32([]byte(entryChecksumTag), checksum(head, e.Data))
+}
+
+// withEntryChecksums returns copies of the entries.
+func withEntryChecksums(logs []*raft.Log) []*raft.Log {
+	stored := make([]*raft.Log, len(logs))
+	for i, e := range logs {
+		stored[i] = new(*e)
+		if len(e.Extensions) == 0 {
+			stored[i].Extensions = entryChecksum(e)
+		}
+	}
+	return stored
+}
+
+// cutEntryChecksum verifies and removes the checksum of an entry that has one.
+func cutEntryChecksum(e *raft.Log) error {
+	if !bytes.HasPrefix(e.Extensions, []byte(entryChecksumTag)) {
+		return nil
+	}
+	if !bytes.Equal(e.Extensions, entryChecksum(e)) {
+		return errEntryChecksum
+	}
+	e.Extensions = nil
+	return nil
+}
+
+var errEntryChecksum = errors.New("the entry fails its checksum")

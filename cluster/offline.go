@@ -22,7 +22,7 @@ var (
 	keyCurrentTerm = []byte("CurrentTerm") // as raft names it in its stable store
 
 	errNoLog     = errors.New("there is no raft log")
-	errNoEntries = errors.New("the log is empty and there is no snapshot: this node has never been a member")
+	errNoEntries = errors.New("the log is empty and there is no snapshot")
 )
 
 // OfflineLog is the Raft log of a stopped node.
@@ -40,10 +40,12 @@ type LogEnd struct {
 	Term     uint64    // of the last entry
 	Appended time.Time // when the leader appended the last entry; zero: unknown
 	Members  []Server  // of the newest configuration in the log or the snapshot
+	Stranded int       // intact entries behind a lost one
 }
 
 // OpenOfflineLog opens the Raft log in dir for a recovery. The error is KindNotFound if there is no log. If its journal is
-// damaged, the log ends before the damage; see [OfflineLog.JournalDamage].
+// damaged, the log ends before the damage; see [OfflineLog.JournalDamage]. After other damage, the error of this function
+// or of Replay wraps a [*DamageError].
 func OpenOfflineLog(dir string, logger *slog.Logger) (*OfflineLog, error) {
 	return openOffline(vfs.Default, dir, logger)
 }
@@ -59,10 +61,10 @@ func OpenOfflineLogIn(fs vfs.FS, dir string, logger *slog.Logger) (*OfflineLog, 
 
 // JournalDamage describes the damage to the journal, or returns "" if there is none.
 func (l *OfflineLog) JournalDamage() string {
-	if l.log.journal.damage == nil {
-		return ""
+	if damage, found := errors.AsType[*DamageError](l.log.journal.damage); found {
+		return damage.Err.Error()
 	}
-	return errors.Unwrap(l.log.journal.damage).Error()
+	return ""
 }
 
 func openOffline(fs vfs.FS, dir string, logger *slog.Logger) (*OfflineLog, error) {
@@ -74,11 +76,30 @@ func openOffline(fs vfs.FS, dir string, logger *slog.Logger) (*OfflineLog, error
 	if err != nil {
 		return nil, storage.E(op, storage.KindInternal, err)
 	}
-	log, err := openStores(LogOptions{FS: fs, Dir: dir, Kind: kind, Logger: logger})
+
+	o := LogOptions{FS: fs, Dir: dir, Kind: kind, Logger: logger}
+	if err := requireDatabase(o); err != nil {
+		return nil, logError(op, err)
+	}
+	log, err := openStores(o)
 	if err != nil {
-		return nil, storage.E(op, storage.KindOf(err), err)
+		return nil, logError(op, err)
 	}
 	return &OfflineLog{log: log}, nil
+}
+
+// Verify reads the database as a start does, with the given check of commands.
+func (l *OfflineLog) Verify(checkCommand func(data []byte) error) error {
+	l.log.checkCommand = checkCommand
+	if _, err := l.log.verify(); err != nil {
+		return logError("cluster.OfflineLog.Verify", err)
+	}
+
+	// Pebble takes damage near the end of its write-ahead log for a torn write, and may so have lost the journal's salt.
+	if _, isPebble := l.log.db.(*pebbleLog); isPebble && errors.Is(l.log.journal.damage, errForeignJournal) {
+		return l.log.journal.damage
+	}
+	return nil
 }
 
 // Close closes the log.
@@ -98,15 +119,15 @@ func (l *OfflineLog) ReadEntry(index uint64, e *raft.Log) error {
 // KindCorrupt if the log or a snapshot is damaged, or does not match the FSM. Only after damage to the journal may the FSM be ahead.
 func (l *OfflineLog) Replay(fsm raft.BatchingFSM, fsmIndex uint64) (LogEnd, error) {
 	const op = "cluster.OfflineLog.Replay"
+	if err := l.log.requireEntriesThrough(fsmIndex); err != nil && l.log.journal.damage == nil {
+		return LogEnd{}, logError(op, err)
+	}
 	if err := l.log.restoreIfBehind(fsm, fsmIndex); err != nil {
 		return LogEnd{}, storage.E(op, storage.KindCorrupt, err)
 	}
 	end, first, err := l.indexBounds()
 	if err != nil {
-		return LogEnd{}, storage.E(op, storage.KindInternal, err)
-	}
-	if fsmIndex > end.Index && l.log.journal.damage == nil {
-		return LogEnd{}, storage.E(op, storage.KindCorrupt, fmt.Errorf("the metadata is at index %d and the log ends at %d: the log is not this node's, or lost its end", fsmIndex, end.Index))
+		return LogEnd{}, logError(op, err)
 	}
 	start, err := l.log.startingPoint(fsmIndex)
 	if err != nil {
@@ -134,19 +155,23 @@ func (l *OfflineLog) Replay(fsm raft.BatchingFSM, fsmIndex uint64) (LogEnd, erro
 
 // applySalvaged continues with the intact entries behind the journal's damage, if the FSM has all before them.
 func (l *OfflineLog) applySalvaged(fsm raft.BatchingFSM, end *LogEnd) (err error) {
-	first := end.Index + 1
-	l.salvaged, err = l.log.journal.salvage(first)
+	l.salvaged, err = l.log.journal.salvage(end.Index + 1)
 	if err != nil || len(l.salvaged) == 0 {
 		return err
 	}
 
-	store := raft.NewInmemStore()
-	if err := store.StoreLogs(l.salvaged); err != nil {
-		return err
-	}
 	last := l.salvaged[len(l.salvaged)-1]
 	end.Index, end.Term = last.Index, last.Term
-	return applyFrom(store, first, fsm, end)
+	return applyAll(l.salvaged, fsm, end)
+}
+
+// applyAll is like applyFrom for the consecutive entries with which a log ends.
+func applyAll(entries []*raft.Log, fsm raft.BatchingFSM, end *LogEnd) error {
+	store := raft.NewInmemStore()
+	if err := store.StoreLogs(entries); err != nil || len(entries) == 0 {
+		return err
+	}
+	return applyFrom(store, entries[0].Index, fsm, end)
 }
 
 // applyFrom applies the entries from `first` to the end of the log, and records the last members and time in `end`.
@@ -192,7 +217,7 @@ func (l *OfflineLog) indexBounds() (end LogEnd, first uint64, err error) {
 	}
 	switch {
 	case last == 0 && len(snaps) == 0:
-		return end, 0, errNoEntries
+		return end, 0, damageIn(l.log.dbPath, errNoEntries)
 	case last > end.Index:
 		var e raft.Log
 		if err := l.log.disk.GetLog(last, &e); err != nil {
@@ -224,20 +249,25 @@ func (l *OfflineLog) ForceSingleVoter(id storage.NodeID, command []byte) (index 
 		if len(l.salvaged) > 0 {
 			snapshotTerm = l.salvaged[0].Term // terms never decrease
 		}
-		if err := l.log.writeSnapshot([]storage.NodeID{id}, end.Index, snapshotTerm, Placeholder{}); err != nil {
+		if err := storeSnapshot(l.log.snapshots, []storage.NodeID{id}, position{end.Index, snapshotTerm}, Placeholder{}); err != nil {
 			return 0, storage.E(op, storage.KindInternal, err)
 		}
 	}
 
 	end.Index += uint64(len(l.salvaged))
-	entries := []*raft.Log{
-		{Index: end.Index + 1, Term: term, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(configurationOf(id)), AppendedAt: time.Now()},
-		{Index: end.Index + 2, Term: term, Type: raft.LogCommand, Data: command, AppendedAt: time.Now()},
-	}
+	entries := singleVoterEntries(id, command, position{end.Index, term})
 	if err := l.log.journal.storeForRecovery(slices.Concat(l.salvaged, entries)); err != nil {
 		return 0, storage.E(op, storage.KindInternal, fmt.Errorf("write log: %w", err))
 	}
 	return end.Index + 2, nil
+}
+
+// singleVoterEntries returns the two entries of a recovery, which follow an index and have the given term.
+func singleVoterEntries(id storage.NodeID, command []byte, after position) []*raft.Log {
+	return []*raft.Log{
+		{Index: after.index + 1, Term: after.term, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(configurationOf(id)), AppendedAt: time.Now()},
+		{Index: after.index + 2, Term: after.term, Type: raft.LogCommand, Data: command, AppendedAt: time.Now()},
+	}
 }
 
 func configurationOf(voters ...storage.NodeID) (c raft.Configuration) {
@@ -288,11 +318,11 @@ func (l *Log) writeInitialSnapshot(voters []storage.NodeID, index, term uint64, 
 	if err := l.stable.SetUint64(keyCurrentTerm, term); err != nil {
 		return fmt.Errorf("write term: %w", err)
 	}
-	return l.writeSnapshot(voters, index, term, state)
+	return storeSnapshot(l.snapshots, voters, position{index, term}, state)
 }
 
-func (l *Log) writeSnapshot(voters []storage.NodeID, index, term uint64, state raft.FSMSnapshot) error {
-	sink, err := l.snapshots.Create(raft.SnapshotVersionMax, index, term, configurationOf(voters...), index, noTransport{})
+func storeSnapshot(store raft.SnapshotStore, voters []storage.NodeID, at position, state raft.FSMSnapshot) error {
+	sink, err := store.Create(raft.SnapshotVersionMax, at.index, at.term, configurationOf(voters...), at.index, noTransport{})
 	if err != nil {
 		return fmt.Errorf("make snapshot: %w", err)
 	}

@@ -57,6 +57,10 @@ var (
 
 // openPebbleLog opens the log in l.Dir. It creates a missing one unless readOnly is set.
 func openPebbleLog(l LogOptions, readOnly bool) (*pebbleLog, error) {
+	return openPebbleLogAt(l.FS.PathJoin(l.Dir, pebbleLogDir), l, readOnly)
+}
+
+func openPebbleLogAt(path string, l LogOptions, readOnly bool) (*pebbleLog, error) {
 	fs := l.FS
 	cache := pebble.NewCache(pebbleLogCache)
 	defer cache.Unref()
@@ -73,7 +77,6 @@ func openPebbleLog(l LogOptions, readOnly bool) (*pebbleLog, error) {
 			DataCorruption: func(i pebble.DataCorruptionInfo) { log.BackgroundError(i.Details) },
 		},
 	}
-	path := fs.PathJoin(l.Dir, pebbleLogDir)
 	if !readOnly {
 		if err := pebbledb.Create(fs, path, o); err != nil {
 			return nil, err
@@ -82,11 +85,11 @@ func openPebbleLog(l LogOptions, readOnly bool) (*pebbleLog, error) {
 	o.ReadOnly = readOnly
 	db, err := pebbledb.Open(fs, path, o)
 	if err != nil {
-		return nil, fmt.Errorf("open raft log: %w", err)
+		return nil, fmt.Errorf("open raft log: %w", blameIfCorrupt(path, err))
 	}
 	p := &pebbleLog{db: db, sync: pebble.Sync, writeLock: make(chan struct{}, 1)}
 	if err := p.checkVersion(); err != nil {
-		return nil, errors.Join(err, db.Close())
+		return nil, errors.Join(blameIfCorrupt(path, err), db.Close())
 	}
 	return p, nil
 }

@@ -68,14 +68,14 @@ func TestBoltLogDropsDeletedEntries(t *testing.T) {
 		t.Helper()
 		var kept raft.Log
 		must(b.GetLog(2, &kept))
-		term, err := b.GetUint64([]byte("term"))
+		term, err := checkedStable{b}.GetUint64([]byte("term"))
 		must(err)
 		if index, err := b.LastIndex(); err != nil || index != last || term != 7 || string(kept.Data) != "kept" {
 			t.Errorf("last index %d, term %d, entry %q, %v", index, term, kept.Data, err)
 		}
 	}
 	must(b.StoreLogs([]*raft.Log{{Index: 1, Data: []byte(deleted)}, {Index: 2, Data: []byte("kept")}}))
-	must(b.SetUint64([]byte("term"), 7))
+	must(checkedStable{b}.SetUint64([]byte("term"), 7))
 	must(b.DeleteRange(1, 1))
 
 	must(os.MkdirAll(filepath.Join(path+boltCopySuffix, "in the way"), 0o700))

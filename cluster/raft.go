@@ -132,6 +132,9 @@ func OpenRaft(o Options) (*Raft, error) {
 		transferWatch: transferWatch{stuck: o.OnStuck}, journalWanted: make(chan struct{}, 1),
 	}
 	r.ctx, r.cancel = context.WithCancel(context.Background())
+	if err := r.log.requireEntriesThrough(o.FSMIndex); err != nil {
+		return nil, logError(op, errors.Join(err, r.log.Close()))
+	}
 	if err := r.log.restoreIfBehind(o.FSM, o.FSMIndex); err != nil {
 		return nil, storage.E(op, storage.KindCorrupt, errors.Join(err, r.log.Close()))
 	}

@@ -222,7 +222,7 @@ func TestEntriesLeaveTheDatabaseLast(t *testing.T) {
 	}{
 		"the base case":             {func() {}, 4},
 		"the segment is not full":   {func() { through-- }, 1},
-		"an entry is damaged":       {func() { l.checkCommand = func([]byte) error { return errSegmentCorrupt } }, 1},
+		"an entry is damaged":       {func() { l.checkCommand = func([]byte) error { return errEntryChecksum } }, 1},
 		"the segment is not stored": {blockDirectory, 1},
 		"the end is not stored":     {func() { l.stable = unwritableStable{l.stable} }, 1},
 	} {

@@ -186,8 +186,6 @@ func (d *segments) read(index uint64, e *raft.Log) error {
 	return fmt.Errorf("%s: %w", d.path(s), err)
 }
 
-var errSegmentCorrupt = errors.New("the entry fails its checksum")
-
 func (s segment) readEntry(f vfs.File, index uint64, e *raft.Log) error {
 	var offsets [2 * offsetBytes]byte
 	if _, err := f.ReadAt(offsets[:], int64(len(segmentMagic))+offsetBytes*int64(index-s.first)); err != nil {
@@ -195,7 +193,7 @@ func (s segment) readEntry(f vfs.File, index uint64, e *raft.Log) error {
 	}
 	begin, end := int64(binary.BigEndian.Uint32(offsets[:])), int64(binary.BigEndian.Uint32(offsets[offsetBytes:]))
 	if end > s.size || end-begin < checksumBytes {
-		return errSegmentCorrupt
+		return errEntryChecksum
 	}
 	b := make([]byte, end-begin)
 	if _, err := f.ReadAt(b, begin); err != nil {
@@ -203,7 +201,7 @@ func (s segment) readEntry(f vfs.File, index uint64, e *raft.Log) error {
 	}
 	b, sum := b[:len(b)-checksumBytes], b[len(b)-checksumBytes:]
 	if crc32.Checksum(b, castagnoli) != binary.BigEndian.Uint32(sum) || decodeEntry(b, e) != nil || e.Index != index {
-		return errSegmentCorrupt
+		return errEntryChecksum
 	}
 	return nil
 }

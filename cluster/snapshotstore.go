@@ -76,6 +76,21 @@ func (s *snapshotStore) verify(id string) error {
 	return from.Close()
 }
 
+func (s *snapshotStore) path(id string) string {
+	if files, ok := s.SnapshotStore.(*snapshotFiles); ok {
+		return files.path(id)
+	}
+	return s.fs.PathJoin(s.dir, id)
+}
+
+// blame is for the error of opening a snapshot that the FSM needs.
+func (s *snapshotStore) blame(id string, err error) error {
+	if errors.Is(err, os.ErrPermission) {
+		return err
+	}
+	return damageIn(s.path(id), err)
+}
+
 // removeOlder deletes all snapshots but the newest, provided that this one is intact.
 func (s *snapshotStore) removeOlder() error {
 	list, err := s.SnapshotStore.List()
@@ -86,10 +101,7 @@ func (s *snapshotStore) removeOlder() error {
 		return err
 	}
 	for _, older := range list[1:] {
-		path := s.fs.PathJoin(s.dir, older.ID)
-		if files, ok := s.SnapshotStore.(*snapshotFiles); ok {
-			path = files.path(older.ID)
-		}
+		path := s.path(older.ID)
 		if err := s.fs.Rename(path, path+snapshotTmp); err != nil { // so that a crash leaves no half of a snapshot
 			return err
 		}
@@ -150,7 +162,7 @@ func (w *pacedSink) sync() error {
 	if file, ok := w.SnapshotSink.(*snapshotFile); ok {
 		return file.f.SyncData()
 	}
-	f, err := os.OpenFile(filepath.Join(w.unfinishedDir(), "state.bin"), os.O_WRONLY, 0) // Raft's sink has no such method
+	f, err := os.OpenFile(filepath.Join(w.unfinishedDir(), snapshotStateFile), os.O_WRONLY, 0) // Raft's sink has no such method
 	if err != nil {
 		return err
 	}

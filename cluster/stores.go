@@ -9,7 +9,6 @@ import (
 	iofs "io/fs"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -83,6 +82,8 @@ type LogOptions struct {
 	Dir    string  // directory of log, stable store and snapshots
 	Kind   LogKind // of a new log, default: LogBolt; an existing log keeps its kind
 	Logger *slog.Logger
+	// IsMember is set if the node has been a member, so that a blank log has lost its votes.
+	IsMember bool
 	// MemTableBytes is the size of a memtable of a LogPebble; 0: 16 MiB.
 	MemTableBytes uint64
 	// CheckCommand checks the data of each command in the log. If it is nil, commands are not checked.
@@ -99,7 +100,8 @@ type Log struct {
 	entries   raft.LogStore    // wraps the field disk, and adds the archive and a cache
 	journal   *journaledLog    // inside the field disk
 	db        logDatabase      // inside the field journal
-	guard     *writeGuard      // of all writes to the field disk
+	dbPath    string
+	guard     *writeGuard // of all writes to the field disk
 	archive   *archive
 	snapshots *snapshotStore
 	hasState  bool // whether the log had content when it was opened
@@ -109,7 +111,7 @@ type Log struct {
 }
 
 // OpenLog opens the Raft log of a node and reads all that is not archived, which takes about a second for 100,000
-// entries. It creates a missing log. The error is KindCorrupt if the log is damaged.
+// entries. It creates a missing log. If the log is damaged, the error is KindCorrupt and wraps a [*DamageError].
 func OpenLog(o LogOptions) (*Log, error) {
 	const op = "cluster.OpenLog"
 	o.FS = cmp.Or(o.FS, vfs.Default)
@@ -121,21 +123,27 @@ func OpenLog(o LogOptions) (*Log, error) {
 	if o.Kind == LogBolt {
 		o.FS = vfs.Default // bbolt works on the operating system's files only
 	}
+	if err := requireDatabase(o); err != nil && o.IsMember {
+		return nil, logError(op, err)
+	}
 	if err := durable.MkdirAll(o.FS, o.Dir); err != nil {
 		return nil, storage.E(op, storage.KindInternal, err)
 	}
 	l, err := openStores(o)
 	if err != nil {
-		return nil, storage.E(op, storage.KindOf(err), err)
+		return nil, logError(op, err)
 	}
 	if damage := l.journal.damage; damage != nil {
 		return nil, errors.Join(damage, l.Close())
+	}
+	if o.IsMember && !l.hasState {
+		return nil, logError(op, errors.Join(damageIn(l.dbPath, errNoDatabase), l.Close()))
 	}
 	snapshot, err := l.newestSnapshot()
 	if err != nil {
 		return nil, storage.E(op, storage.KindCorrupt, errors.Join(err, l.Close()))
 	}
-	stored, err := verifyStores(l.disk, l.stable, snapshot, o.CheckCommand)
+	stored, err := l.verify()
 	if err != nil {
 		return nil, storage.E(op, storage.KindCorrupt, errors.Join(err, l.Close()))
 	}
@@ -158,8 +166,19 @@ func (l *Log) Close() error {
 	return storage.Wrap("cluster.Log.Close", storage.KindInternal, l.disk.Close())
 }
 
-// openStores opens the log, the stable store and the snapshots. It does not check them for damage.
+// logError classifies an error of opening a log.
+func logError(op string, err error) error {
+	if IsDamage(err) {
+		return storage.E(op, storage.KindCorrupt, err)
+	}
+	return storage.E(op, storage.KindOf(err), err)
+}
+
+// openStores opens the log, the stable store and the snapshots. It does not check the entries for damage.
 func openStores(o LogOptions) (*Log, error) {
+	if err := requireSnapshotDescriptions(o); err != nil {
+		return nil, err
+	}
 	guard := &writeGuard{report: o.OnFatal}
 	db, snaps, err := openLogBackend(o, guard)
 	if err != nil {
@@ -167,42 +186,57 @@ func openStores(o LogOptions) (*Log, error) {
 	}
 	journal, err := openJournal(o.FS, o.Dir, db, guard)
 	if err != nil {
-		return nil, errors.Join(err, db.Close())
+		return nil, errors.Join(blameIfCorrupt(o.databasePath(), err), db.Close())
 	}
 
 	disk := &measuredDisk{raftDisk: journal, onWrite: o.OnWrite}
 	l := &Log{
-		disk: disk, stable: checkedStable{disk}, journal: journal, db: db, guard: guard, checkCommand: o.CheckCommand,
+		disk: disk, stable: checkedStable{disk}, journal: journal, db: db, dbPath: o.databasePath(), guard: guard, checkCommand: o.CheckCommand,
 		snapshots: &snapshotStore{SnapshotStore: snaps, fs: o.FS, dir: o.FS.PathJoin(o.Dir, snapshotsDir)},
 	}
 	if l.archive, err = openArchive(o.FS, o.Dir, l.stable); err == nil {
 		l.entries, err = raft.NewLogCache(logCacheEntries, wholeLog{disk, l.archive})
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("open raft log: %w", err), disk.Close())
+		return nil, errors.Join(fmt.Errorf("open raft log: %w", blameIfCorrupt(l.dbPath, err)), disk.Close())
 	}
 	if l.hasState, err = raft.HasExistingState(l.entries, l.stable, l.snapshots); err != nil {
-		return nil, errors.Join(fmt.Errorf("read raft state: %w", err), disk.Close())
+		return nil, errors.Join(fmt.Errorf("read raft state: %w", blameIfCorrupt(l.dbPath, err)), disk.Close())
 	}
 	return l, nil
 }
 
-func openLogBackend(o LogOptions, guard *writeGuard) (logDatabase, raft.SnapshotStore, error) {
+func openLogBackend(o LogOptions, guard *writeGuard) (db logDatabase, snaps raft.SnapshotStore, err error) {
 	switch o.Kind {
 	case LogBolt:
-		return openBolt(o, guard)
+		db, err = openBoltLog(o.databasePath(), guard)
 	case LogPebble:
-		disk, err := openPebbleLog(o, false)
-		if err != nil {
-			return nil, nil, err
-		}
-		snaps, err := openSnapshotFiles(o.FS, o.Dir)
-		if err != nil {
-			return nil, nil, errors.Join(err, disk.Close())
-		}
-		return disk, snaps, nil
+		db, err = openPebbleLog(o, false)
+	default:
+		err = fmt.Errorf("unknown raft log engine %q", o.Kind)
 	}
-	return nil, nil, fmt.Errorf("unknown raft log engine %q", o.Kind)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	if snaps, err = openSnapshotStore(o); err != nil {
+		return nil, nil, errors.Join(err, db.Close())
+	}
+	return db, snaps, nil
+}
+
+func openSnapshotStore(o LogOptions) (raft.SnapshotStore, error) {
+	if o.Kind == LogPebble {
+		return openSnapshotFiles(o.FS, o.Dir)
+	}
+
+	snaps, err := raft.NewFileSnapshotStoreWithLogger(o.Dir, snapshotsKept, newHCLog(o.Logger, "raft.snapshot"))
+	if err != nil {
+		return nil, fmt.Errorf("open snapshots: %w", err)
+	}
+	// bbolt syncs its file, but not the file's directory entry. Without this sync, power loss could
+	// remove the file, and with it a vote or an acknowledged entry.
+	return snaps, durable.SyncDir(o.FS, o.Dir)
 }
 
 // restoreIfBehind restores an FSM from the newest snapshot if the FSM is older than the snapshot.
@@ -215,32 +249,12 @@ func (l *Log) restoreIfBehind(fsm raft.FSM, fsmIndex uint64) error {
 	}
 	_, from, err := l.snapshots.Open(list[0].ID)
 	if err != nil {
-		return fmt.Errorf("open snapshot: %w", err)
+		return fmt.Errorf("open snapshot: %w", l.snapshots.blame(list[0].ID, err))
 	}
 	if err := fsm.Restore(from); err != nil {
 		return fmt.Errorf("restore snapshot %s: %w", list[0].ID, err)
 	}
 	return nil
-}
-
-// openBolt opens the log and the stable store in one bbolt file, and the snapshots beside it.
-func openBolt(o LogOptions, guard *writeGuard) (logDatabase, raft.SnapshotStore, error) {
-	path := filepath.Join(o.Dir, raftFile)
-	warmPageCache(path)
-	bolt, err := openBoltLog(path, guard)
-	if err != nil {
-		return nil, nil, err
-	}
-	snaps, err := raft.NewFileSnapshotStoreWithLogger(o.Dir, snapshotsKept, newHCLog(o.Logger, "raft.snapshot"))
-	if err != nil {
-		return nil, nil, errors.Join(fmt.Errorf("open snapshots: %w", err), bolt.Close())
-	}
-	// bbolt syncs its file, but not the file's directory entry. Without this sync, power loss could
-	// remove the file, and with it a vote or an acknowledged entry.
-	if err := durable.SyncDir(o.FS, o.Dir); err != nil {
-		return nil, nil, errors.Join(err, bolt.Close())
-	}
-	return bolt, snaps, nil
 }
 
 // warmPageCache reads a bbolt file from start to end, so that its pages are in the page cache when the whole log is

@@ -63,6 +63,7 @@ import (
 	"ringbin/node/internal/membership"
 	"ringbin/node/internal/monitor"
 	"ringbin/node/internal/propose"
+	"ringbin/node/internal/stores"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/content"
 	"ringbin/node/service/counters"
@@ -71,6 +72,7 @@ import (
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/blob"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 	"ringbin/storage/pebbledb"
 	"ringbin/storage/replica"
@@ -287,9 +289,17 @@ func (n *Node) openDisks(probed <-chan struct{}) error {
 		n.store, err = n.openStore(fs)
 		return err
 	})
-	begin(func() error { return n.openMetadata(fs) })
+	var metaErr error
+	begin(func() error {
+		metaErr = n.openMetadata(fs)
+		return metaErr
+	})
 	begin(func() error { return n.ballast.RetryWhileFull(n.openRaftLog) }) // bbolt writes when it opens, and bypasses fs
-	if err := all.Wait(); err != nil {
+	err = all.Wait()
+	if storage.CodeOf(metaErr) == errcode.NewerLevel { // the other files of a newer version may only seem damaged
+		return metaErr
+	}
+	if err != nil {
 		return err
 	}
 	n.ballast.AttachStore(n.store.SetFull)
@@ -300,10 +310,11 @@ func (n *Node) openRaftLog() error {
 	var err error
 	n.raftLog, err = cluster.OpenLog(cluster.LogOptions{
 		FS: n.diskFS, Dir: n.dir.Path(datadir.Raft), Kind: n.cfg.RaftLog, MemTableBytes: n.memory.memTable, Logger: n.logger, CheckCommand: table.VerifyChecksum,
-		OnFatal: func(err error) { n.faults.RecordFatal("the Raft log failed", err) }, OnWrite: n.logWrites.Add,
+		OnFatal: func(err error) { n.faults.RecordFatal("the Raft log failed", stores.ExplainLogDamage(n.dir, err)) }, OnWrite: n.logWrites.Add,
+		IsMember: n.dir.Identity().Cluster != "",
 	})
 	if err != nil {
-		return err
+		return stores.ExplainLogDamage(n.dir, err)
 	}
 	n.raftLog.RetryWhenDiskFull(n.ballast)
 	return nil
@@ -314,7 +325,7 @@ func (n *Node) openMetadata(fs vfs.FS) error {
 	n.fsm, err = meta.Open(n.dir.Path(datadir.Meta), meta.Options{
 		FS: fs, OnDiskSlow: n.slow.Add, Logger: n.logger, Level: n.cfg.Level, CacheBytes: n.memory.metaCache, MemTableBytes: n.memory.memTable,
 		OnHalt: func(err error) {
-			n.faults.RecordFatal("the metadata database failed", n.dir.ExplainDamage(err, n.view.HasPeers()))
+			n.faults.RecordFatal("the metadata database failed", n.dir.ExplainDamage(err))
 		},
 		OnCommitted: func(cids []storage.CID) {
 			if r := n.replicasNow.Load(); r != nil {
@@ -328,7 +339,7 @@ func (n *Node) openMetadata(fs vfs.FS) error {
 		},
 	})
 	if err != nil {
-		return n.dir.ExplainDamage(err, n.view.HasPeers())
+		return n.dir.ExplainDamage(err)
 	}
 	n.view.FSM = n.fsm
 	return nil
@@ -535,7 +546,7 @@ func (n *Node) openRaft() error {
 		OnStuck:   func(err error) { n.faults.RecordFatal("Raft is stuck", raftStuckError(err)) },
 	})
 	if err != nil {
-		return err
+		return stores.ExplainLogDamage(n.dir, err)
 	}
 	n.view.SetRaft(raft)
 	return nil

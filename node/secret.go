@@ -25,6 +25,10 @@ func (n *Node) loadTrust() (trust *cluster.Trust, created []byte, err error) {
 			secret = created
 		} else if err != nil {
 			return nil, nil, err
+		} else if _, err := optionfile.LoadClusterSecret(secret, ""); err != nil {
+			text := n.dir.Path(datadir.SecretFile) + " has no valid cluster secret: put back your copy of that file " +
+				"(docs/operate/troubleshooting.md#wrong-secret-on-all-nodes)"
+			return nil, nil, &storage.Error{Op: "node.loadTrust", Kind: storage.KindInvalid, Text: text, Err: err}
 		}
 	}
 	trust, err = optionfile.LoadClusterSecret(secret, file)

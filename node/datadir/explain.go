@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	iofs "io/fs"
@@ -10,8 +11,6 @@ import (
 	"strings"
 	"syscall"
 
-	"github.com/cockroachdb/pebble/v2"
-
 	"ringbin/node/pathcheck"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
@@ -19,40 +18,51 @@ import (
 )
 
 // ExplainDamage adds advice for the operator to an error that reports damaged metadata
-// on disk. It returns other errors unchanged. hasPeers is whether other nodes have the
-// metadata, too.
-func (d *Dir) ExplainDamage(err error, hasPeers bool) error {
-	if !pebbledb.IsCorrupt(err) && !pebble.IsCorruptionError(err) && storage.KindOf(err) != storage.KindCorrupt {
+// on disk. It returns other errors unchanged.
+func (d *Dir) ExplainDamage(err error) error {
+	if !pebbledb.IsCorrupt(err) && storage.KindOf(err) != storage.KindCorrupt {
 		return err
 	}
-	dir := d.Path(Meta)
-	fault := &storage.Error{Op: "datadir.ExplainDamage", Kind: storage.KindCorrupt, Code: "metadata_damaged", Err: err}
-	if hasPeers {
-		fault.Text = fmt.Sprintf(
-			"the metadata in %s is damaged, and the other nodes have it: run \"ringbin cluster rejoin --data-dir %s --yes\", then start this node with --join %s",
-			dir, d.Path(""), d.suggestedJoinAddresses())
-	} else {
-		fault.Text = fmt.Sprintf(
-			"the metadata in %s is damaged: move that directory away and restart the node to rebuild it from the log in %s. If that fails, use \"ringbin backup restore\"",
-			dir, d.Path(Raft))
+	return &storage.Error{
+		Op: "datadir.ExplainDamage", Kind: storage.KindCorrupt, Code: "metadata_damaged", Err: err,
+		Text: fmt.Sprintf("the metadata in %s is damaged: %s", d.Path(Meta), d.MetadataRemedy()),
 	}
-	return fault
 }
 
-// suggestedJoinAddresses returns a value for --join: the addresses of the peers in the last run.
-func (d *Dir) suggestedJoinAddresses() string {
+// MetadataRemedy tells the operator how to repair damaged metadata.
+func (d *Dir) MetadataRemedy() string {
+	if len(d.Identity().OtherMembers()) >= quorumWithoutOne {
+		return d.rejoinRemedy()
+	}
+	return fmt.Sprintf(`move that directory away, or its content if it is a mount point, and restart the node to rebuild it from the log in %s. `+
+		`If that fails, use "ringbin backup restore"`, d.Path(Raft))
+}
+
+// quorumWithoutOne is the number of other members that can replace a node.
+const quorumWithoutOne = 2
+
+// LogRemedy tells the operator how to repair a damaged Raft log.
+func (d *Dir) LogRemedy() string {
+	const page = " (docs/operate/troubleshooting.md#damaged-raft-log)"
 	id := d.Identity()
-	var addrs []string
-	for peer, addr := range id.Peers {
-		if peer != id.Node && addr != "" {
-			addrs = append(addrs, addr)
-		}
+	others := id.OtherMembers()
+	switch {
+	case id.Cluster == "":
+		return fmt.Sprintf(`run "ringbin cluster rejoin --data-dir %s --yes", because this node is not a member yet`, d.path) + page
+	case len(others) == 0:
+		return fmt.Sprintf(`run "ringbin cluster recover --data-dir %s", which shows what it can keep, and then again with --yes`, d.path) + page
+	case len(others) < quorumWithoutOne:
+		return fmt.Sprintf(`stop the other member, run "ringbin cluster recover" there, and start it. `+
+			`Then run "ringbin cluster rejoin --data-dir %s --yes" here, and start this node with --join %s`, d.path, others[0]) + page
 	}
-	if len(addrs) == 0 {
-		return "HOST:PORT of another node"
-	}
-	slices.Sort(addrs)
-	return strings.Join(addrs, ",")
+	return d.rejoinRemedy() + page
+}
+
+func (d *Dir) rejoinRemedy() string {
+	id := d.Identity()
+	addrs := slices.DeleteFunc(id.OtherMembers(), func(addr string) bool { return addr == "" })
+	return fmt.Sprintf(`run "ringbin cluster rejoin --data-dir %s --yes", then start this node with --join %s --replace %s, so that it gets the data from the other members`,
+		d.path, cmp.Or(strings.Join(addrs, ","), "HOST:PORT"), id.Node)
 }
 
 // ExplainAccessError adds an explanation to an error that keeps this process from using its

@@ -8,6 +8,7 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
+	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -17,6 +18,8 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/blob"
 	"ringbin/storage/meta"
+	"ringbin/storage/pebbledb"
+	"ringbin/storage/table"
 )
 
 // FsckOptions are the options of [Fsck].
@@ -46,21 +49,21 @@ type FsckReport struct {
 	// problem.
 	Orphans int64 `json:"orphans"`
 	// Unheld are replicas and shards that the ring assigns to this node and that it does not have. They do not
-	// count as damage, and the node's repair fetches them.
+	// count as damage if there are other nodes, from which repair fetches them.
 	Unheld int64 `json:"owned_and_not_held"`
 	// Drives are the node's drives. Each one that is out of service is a problem. Its blobs
 	// could not be checked, and do not count as Unheld.
 	Drives   []storage.DriveStatus `json:"drives,omitempty"`
 	Problems []string              `json:"problems"`
+	// Remedies say what to do about the problems.
+	Remedies []string `json:"remedies,omitempty"`
 	// NotStarted is set for a restored node before its first start. Its metadata exists only as a Raft snapshot, of which
 	// the checksum was verified. Epoch, Applied, Counts, Orphans and Unheld are then 0.
 	NotStarted bool `json:"not_started,omitempty"`
 }
 
 // Fsck checks a node's data directory while no node runs on it, and changes nothing. Damage is
-// listed in the report. An error means that the directory could not be checked. Fsck skips the log
-// of API requests, because damage there does not keep a node from starting. A search of that log
-// reports such damage.
+// listed in the report. An error means that the directory could not be checked.
 func Fsck(ctx context.Context, o FsckOptions) (FsckReport, error) {
 	o.Logger = cmp.Or(o.Logger, slog.New(slog.DiscardHandler))
 	d, err := datadir.OpenExisting(o.DataDir)
@@ -69,7 +72,7 @@ func Fsck(ctx context.Context, o FsckOptions) (FsckReport, error) {
 	}
 	f := &fsck{o: o, d: d, report: FsckReport{Problems: []string{}}}
 	if err != nil {
-		f.addProblem("%v", err) // without node.json it is unknown to which node the other files belong
+		f.addProblem("%s", messageOf(err)) // without node.json it is unknown to which node the other files belong
 		return f.report, nil
 	}
 	err = f.run(ctx)
@@ -82,20 +85,41 @@ type fsck struct {
 	report FsckReport
 	// cutShort is set if listing the blob store stopped early because of damaged data.
 	cutShort bool
+	denied   bool // the current check has lacked a permission
 }
 
 // addProblem adds a line to the report and calls FsckOptions.Problem.
 func (f *fsck) addProblem(format string, args ...any) {
-	line := fmt.Sprintf(format, args...)
+	line := strings.ReplaceAll(fmt.Sprintf(format, args...), "\n", "; ")
 	f.report.Problems = append(f.report.Problems, line)
 	if f.o.Problem != nil {
 		f.o.Problem(line)
 	}
 }
 
+// messageOf prefers an error's text for users.
+func messageOf(err error) string {
+	if e, ok := errors.AsType[*storage.Error](err); ok && e.Text != "" {
+		return e.Text
+	}
+	return err.Error()
+}
+
+// withRemedy runs a check, and adds a remedy for a file or folder to the report if the check finds a problem. A missing
+// permission needs none.
+func (f *fsck) withRemedy(name string, check func(), remedy func() string) {
+	before := len(f.report.Problems)
+	f.denied = false
+	check()
+	if len(f.report.Problems) > before && !f.denied {
+		f.report.Remedies = append(f.report.Remedies, f.d.Path(name)+": "+remedy())
+	}
+}
+
 // addOpenFailure reports a store that cannot be opened. A missing permission must not look like damage.
 func (f *fsck) addOpenFailure(store string, err error) {
 	if at, ok := errors.AsType[*fs.PathError](err); ok && errors.Is(at, fs.ErrPermission) {
+		f.denied = true
 		f.addProblem("%s: %v, so it was not checked: run the command as root", store, at)
 		return
 	}
@@ -104,15 +128,25 @@ func (f *fsck) addOpenFailure(store string, err error) {
 
 func (f *fsck) run(ctx context.Context) error {
 	f.checkIdentity()
-	f.report.Log = cluster.CheckLog(f.d.Path(datadir.Raft), meta.CheckEntry, func(p string) { f.addProblem("%s", p) })
+	f.withRemedy(datadir.SecretFile, f.checkSecret, secretRemedy)
+	f.withRemedy(datadir.DriveStamps, f.checkStamps, stampsRemedy)
+	f.withRemedy(datadir.Logs, func() { f.checkRequestLog(ctx) }, requestLogRemedy)
+	f.withRemedy(datadir.Raft, f.checkLog, f.logRemedy)
 	f.report.NotStarted = f.isRestoredAndNotStarted()
 	f.checkFolders()
-	fsm, err := f.checkMetadata(ctx)
+
+	var fsm *meta.FSM
+	var err error
+	f.withRemedy(datadir.Meta, func() { fsm, err = f.checkMetadata(ctx) }, f.d.MetadataRemedy)
 	if err != nil {
 		return err
 	}
+	if fsm != nil {
+		f.withRemedy(datadir.Raft, f.compareLogAndMetadata, f.d.LogRemedy)
+		f.checkMembership(fsm)
+	}
 	if f.o.Blobs {
-		err = f.checkBlobs(ctx, fsm)
+		f.withRemedy(datadir.Blobs, func() { err = f.checkBlobs(ctx, fsm) }, f.contentRemedy)
 	}
 	if fsm != nil {
 		err = errors.Join(err, fsm.Close())
@@ -154,6 +188,10 @@ func (f *fsck) checkMetadata(ctx context.Context) (*meta.FSM, error) {
 	if !f.d.Exists(datadir.Meta) {
 		return nil, nil // see checkFolders
 	}
+	if err := table.CheckTables(ctx, vfs.Default, f.d.Path(datadir.Meta)); err != nil {
+		f.addOpenFailure("metadata", err)
+		return nil, ctx.Err()
+	}
 	fsm, err := meta.Open(f.d.Path(datadir.Meta), meta.Options{
 		FS: vfs.Default, Logger: f.o.Logger, ReadOnly: true,
 		OnHalt: func(err error) { f.addProblem("metadata: %v", err) },
@@ -174,16 +212,29 @@ func (f *fsck) checkMetadata(ctx context.Context) (*meta.FSM, error) {
 		r.Epoch = e.Number
 	}
 	end := max(r.Log.Last, r.Log.Snapshot)
-	if end > 0 && r.Applied > end {
-		f.addProblem("metadata: it has applied index %d, and the log ends at %d", r.Applied, end)
-	}
 	if end > 0 && r.Log.First > r.Applied+1 && r.Log.Snapshot <= r.Applied {
 		f.addProblem("metadata: it has applied index %d, and the log begins at %d", r.Applied, r.Log.First)
 	}
-	if gone, err := fsm.WasRemoved(r.Node); err == nil && gone {
+	return fsm, nil
+}
+
+// compareLogAndMetadata finds a log that has lost its end, unless its damage is known.
+func (f *fsck) compareLogAndMetadata() {
+	r := f.report
+	if end := max(r.Log.Last, r.Log.Snapshot); end > 0 && r.Applied > end && !r.Log.Damaged {
+		f.addProblem("metadata: it has applied index %d, and the log ends at %d", r.Applied, end)
+	}
+}
+
+func (f *fsck) checkMembership(fsm *meta.FSM) {
+	if gone, err := fsm.WasRemoved(f.report.Node); err == nil && gone {
 		f.addProblem("this node was removed from the cluster")
 	}
-	return fsm, nil
+}
+
+func isUnopenable(err error) bool {
+	_, is := errors.AsType[*pebbledb.CorruptError](err)
+	return is
 }
 
 // listedAtOnce is the page size for listing the blobs in the store.
@@ -194,6 +245,10 @@ const listedAtOnce = 1000
 func (f *fsck) checkBlobs(ctx context.Context, fsm *meta.FSM) error {
 	if !f.d.Exists(datadir.Blobs) {
 		return nil
+	}
+	err := blob.CheckTables(ctx, vfs.Default, f.d.Path(datadir.Blobs))
+	if err != nil && !isUnopenable(err) && !errors.Is(err, fs.ErrPermission) { // the next step reports those
+		f.addProblem("blob store: %v", err)
 	}
 	store, err := blob.Open(f.d.Path(datadir.Blobs), blob.Options{ // a store outlives the call that opens it
 		FS: vfs.Default, Logger: f.o.Logger, ReadOnly: true, FreeFloorBytes: -1, Node: f.report.Node, DataDir: f.o.DataDir,
@@ -206,6 +261,9 @@ func (f *fsck) checkBlobs(ctx context.Context, fsm *meta.FSM) error {
 	err = f.checkListedBlobs(ctx, store, fsm)
 	if fsm != nil {
 		err = errors.Join(err, f.checkOwnedBlobs(ctx, store, fsm))
+	}
+	if f.report.Unheld > 0 && f.d.Identity().IsAlone() {
+		f.addProblem("blob store: %d blobs are missing, and there is no other node that has them", f.report.Unheld)
 	}
 	f.report.Drives = store.Drives()
 	for _, d := range absentDrives(store) {

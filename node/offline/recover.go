@@ -24,8 +24,9 @@ import (
 	"ringbin/node/internal/stores"
 	"ringbin/storage"
 	"ringbin/storage/blob"
-	"ringbin/storage/durable"
 	"ringbin/storage/meta"
+	"ringbin/storage/pebbledb"
+	"ringbin/storage/table"
 )
 
 // RecoverOptions are the options of [Recover].
@@ -57,6 +58,12 @@ type RecoverReport struct {
 	Appended  time.Time `json:"last_appended,omitzero"` // when the leader appended it
 	// JournalDamage describes damage to the log's journal, which may have had later entries.
 	JournalDamage string `json:"journal_damage,omitempty"`
+	// LogDamage describes other damage to the log, whose database the recovery then replaces. Stranded counts the intact
+	// entries that it cannot apply, because one before them is lost.
+	LogDamage string `json:"log_damage,omitempty"`
+	Stranded  int    `json:"stranded_entries,omitempty"`
+	// Remedy is set with either damage if the cluster has other members, which should repair it instead.
+	Remedy string `json:"remedy,omitempty"`
 	// Unapplied is the number of log entries that this node did not know to be
 	// committed. The recovery commits them.
 	Unapplied  uint64          `json:"not_known_committed"`
@@ -115,20 +122,40 @@ func Recover(ctx context.Context, o RecoverOptions) (RecoverReport, error) {
 		return RecoverReport{}, err
 	}
 	r := &recovery{o: o, d: d}
-	err = explainFullDisk(d, r.run(ctx))
+	err = explainFullDisk(d, r.explainDamage(r.run(ctx)))
 	return r.report, errors.Join(err, r.close())
+}
+
+// recoverableLog is a Raft log that was replayed.
+type recoverableLog interface {
+	ForceSingleVoter(id storage.NodeID, command []byte) (index uint64, err error)
+	io.Closer
 }
 
 // recovery is a recovery in progress.
 type recovery struct {
 	o      RecoverOptions
 	d      *datadir.Dir
-	log    *cluster.OfflineLog
+	log    recoverableLog
 	ahead  *meta.FSM // a copy of the metadata with the whole Raft log applied
 	end    cluster.LogEnd
 	report RecoverReport
 	// unnamed are members of the Raft configuration that have no record in the metadata, so only their ids are known.
 	unnamed []storage.NodeID
+}
+
+// explainDamage adds the remedy to an error that is due to a damaged blob store or metadata.
+func (r *recovery) explainDamage(err error) error {
+	if corrupt, found := errors.AsType[*pebbledb.CorruptError](err); found && !cluster.IsDamage(err) {
+		return &storage.Error{
+			Op: "offline.Recover", Kind: storage.KindCorrupt, Err: err,
+			Text: "the blob store is damaged: recover another node, or move " + corrupt.Path + " away to continue without its content",
+		}
+	}
+	if errors.Is(err, table.ErrDamaged) {
+		return r.d.ExplainDamage(storage.E("offline.Recover", storage.KindCorrupt, err))
+	}
+	return err
 }
 
 func (r *recovery) close() error {
@@ -148,7 +175,7 @@ func (r *recovery) run(ctx context.Context) error {
 	if id.Cluster == "" {
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "this node has never been a member of a cluster: there is nothing to recover"}
 	}
-	if !r.d.Exists(datadir.Raft) || !r.d.Exists(datadir.Meta) {
+	if !r.d.Exists(datadir.Raft) && !id.IsAlone() || !r.d.Exists(datadir.Meta) {
 		return &storage.Error{Op: op, Kind: storage.KindCorrupt, Text: "this node has lost its Raft log or its metadata, so the cluster cannot be rebuilt from it"}
 	}
 	r.report.Node, r.report.Cluster = id.Node, id.Cluster
@@ -194,24 +221,29 @@ func (r *recovery) replayLogOnCopy() error {
 	}
 	own, err := stores.OpenMeta(r.d.Path(datadir.Meta), r.o.Logger)
 	if err != nil {
-		return err
+		return r.d.ExplainDamage(err)
 	}
-	applied := own.AppliedIndex()
+	applied, term := own.AppliedIndex(), own.AppliedTerm()
 	if err := errors.Join(own.CopyTo(r.d.Path(datadir.RecoverWork)), own.Close()); err != nil {
 		return err
 	}
 	if r.ahead, err = stores.OpenMeta(r.d.Path(datadir.RecoverWork), r.o.Logger); err != nil {
 		return err
 	}
-	if r.log, err = cluster.OpenOfflineLog(r.d.Path(datadir.Raft), r.o.Logger); err != nil {
+	err = r.replayLog(applied)
+	if cluster.IsDamage(err) || storage.KindOf(err) == storage.KindNotFound {
+		err = r.replayDamagedLog(err, applied, term)
+	}
+	if err != nil {
 		return err
 	}
-	if r.end, err = r.log.Replay(r.ahead, applied); err != nil {
-		return err
-	}
+
 	rep := &r.report
 	rep.LastIndex, rep.LastTerm, rep.Appended = r.end.Index, r.end.Term, r.end.Appended
-	rep.JournalDamage = r.log.JournalDamage()
+	rep.Stranded = r.end.Stranded
+	if isDamaged := rep.JournalDamage != "" || rep.LogDamage != ""; isDamaged && len(r.d.Identity().OtherMembers()) > 0 {
+		rep.Remedy = r.d.LogRemedy()
+	}
 	rep.LastTime = time.UnixMilli(r.ahead.Now()).UTC()
 	rep.Unapplied = r.end.Index - min(applied, r.end.Index)
 	counts := r.ahead.RecordCounts()
@@ -224,6 +256,47 @@ func (r *recovery) replayLogOnCopy() error {
 		}
 	}
 	rep.Majority = voters/2 + 1
+	return nil
+}
+
+func (r *recovery) replayLog(applied uint64) error {
+	log, err := cluster.OpenOfflineLog(r.d.Path(datadir.Raft), r.o.Logger)
+	if err != nil {
+		return err
+	}
+
+	err = log.Verify(table.VerifyChecksum)
+	if err == nil {
+		r.end, err = log.Replay(r.ahead, applied)
+	}
+	if err != nil {
+		return errors.Join(err, log.Close())
+	}
+	r.log, r.report.JournalDamage = log, log.JournalDamage()
+	return nil
+}
+
+// replayDamagedLog continues from the last entry of the node's own metadata with whatever is intact.
+func (r *recovery) replayDamagedLog(cause error, applied, term uint64) error {
+	r.report.LogDamage = r.d.Path(datadir.Raft) + " has no database"
+	if damage, found := errors.AsType[*cluster.DamageError](cause); found {
+		r.report.LogDamage = strings.ReplaceAll(damage.Error(), "\n", "; ")
+	}
+
+	log, err := cluster.OpenDamagedLog(cluster.LogOptions{
+		FS: datadir.InheritingFS(vfs.Default), Dir: r.d.Path(datadir.Raft), Logger: r.o.Logger, CheckCommand: table.VerifyChecksum,
+	})
+	if err != nil {
+		return err
+	}
+	r.log = log
+	if r.end, err = log.Replay(r.ahead, applied, term); err != nil || r.end.Members != nil {
+		return err
+	}
+
+	for _, m := range r.ahead.Nodes() { // the metadata does not record who votes
+		r.end.Members = append(r.end.Members, cluster.Server{ID: m.ID, Voter: true})
+	}
 	return nil
 }
 
@@ -288,10 +361,13 @@ func (rep RecoverReport) Refusal(o RecoverOptions) error {
 	for i, m := range rep.Running {
 		named[i] = fmt.Sprintf("%s (id %s, %s)", m.Name, m.ID, m.RPC)
 	}
+	advice := "Check the network and the cluster secret to find out why this node cannot reach them. To recover without them anyway, stop them first"
+	if rep.Remedy != "" {
+		advice = fmt.Sprintf("This node's Raft log is damaged (%s), so %s", cmp.Or(rep.LogDamage, rep.JournalDamage), rep.Remedy)
+	}
 	return &storage.Error{
 		Op: "offline.Refusal", Kind: storage.KindConflict,
-		Text: "nothing was changed, because other members are running: " + strings.Join(named, ", ") + ". A recovery now would create a second cluster. " +
-			"Check the network and the cluster secret to find out why this node cannot reach them. To recover without them anyway, stop them first",
+		Text: "nothing was changed, because other members are running: " + strings.Join(named, ", ") + ". A recovery now would create a second cluster. " + advice,
 	}
 }
 
@@ -373,35 +449,13 @@ func (r *recovery) buildEpochEntry() (entry []byte, err error) {
 // Use it for the other members after a recovery, and for old disks that turn up
 // later. It returns the old and the new id.
 func ResetMembership(path string) (was, is storage.NodeID, err error) {
-	const op = "offline.ResetMembership"
-	d, err := datadir.OpenExisting(path)
+	d, err := datadir.OpenForReset(path)
 	if err != nil {
 		return "", "", err
 	}
-	const forgotten = datadir.ForgottenSuffix
-	for _, name := range []string{datadir.Meta, datadir.Raft, datadir.Meta + forgotten, datadir.Raft + forgotten} {
-		if err := datadir.CheckHasNoDrive(d.Path(name)); err != nil {
-			return "", "", errors.Join(err, d.Close())
-		}
-	}
 
 	was = d.Identity().Node
-	// Remove the metadata first and then the Raft log, each with an atomic rename. So a crash here is safe: at its next
-	// start the node replays the log if it is still there, and otherwise takes a new id by itself.
-	for _, name := range []string{datadir.Meta, datadir.Raft} {
-		if err == nil && d.Exists(name) {
-			err = errors.Join(os.RemoveAll(d.Path(name+forgotten)), durable.Rename(vfs.Default, d.Path(name), d.Path(name+forgotten)))
-		}
-	}
-	if err == nil {
-		err = d.UpdateIdentity(func(id *datadir.Identity) {
-			*id = datadir.Identity{Format: datadir.FormatReleased, Node: datadir.NewNodeID(), Incarnation: 1}
-		})
-	}
-	if err == nil {
-		err = errors.Join(os.RemoveAll(d.Path(datadir.Meta+forgotten)), os.RemoveAll(d.Path(datadir.Raft+forgotten)))
-	}
+	err = d.ResetMembership()
 	is = d.Identity().Node
-	err = storage.Wrap(op, storage.KindInternal, errors.Join(err, d.Close()))
-	return was, is, explainFullDisk(d, err)
+	return was, is, explainFullDisk(d, errors.Join(err, d.Close()))
 }

@@ -49,7 +49,7 @@ var Table = []Row{
 	{Unavailable, "no node completed the request within --timeout (429, 503, no response)", "try again later"},
 	{Corrupt, "the downloaded bytes do not match the CID", "try another node"},
 	{Removed, "this node has been permanently removed from the cluster", "run \"ringbin cluster rejoin\" to turn it into a new node"},
-	{Config, "the systemd service did not start, because of its configuration; or the other site has replaced the node", `read its log, and run "sudo ringbin config check"`},
+	{Config, "the systemd service did not start, because of its configuration; or a node has a damaged file, or the other site has replaced it", `read its log, and run "sudo ringbin config check"`},
 	{Interrupted, "the command was interrupted by Ctrl-C or SIGTERM", ""},
 }
 

@@ -79,6 +79,16 @@ func printRecovery(w io.Writer, r offline.RecoverReport) {
 		line("            the Raft log's journal is damaged, and may have had later ones: %s", r.JournalDamage)
 		line("            if the file exists, the recovery keeps a copy of it in the folder raft")
 	}
+	if r.LogDamage != "" {
+		line("damaged     %s", r.LogDamage)
+		line("            the recovery continues from the metadata and the intact entries, and keeps the damaged files in the folder raft")
+	}
+	if r.Stranded > 0 {
+		line("            %d intact entries follow a lost one, and cannot be applied", r.Stranded)
+	}
+	if r.Remedy != "" && !r.Done {
+		line("            if the other members are intact, do not recover this node: %s", r.Remedy)
+	}
 	if r.Unapplied > 0 {
 		line("            the last %d entries were not known to be committed, and are now treated as committed", r.Unapplied)
 	}

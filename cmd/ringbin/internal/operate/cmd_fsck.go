@@ -19,7 +19,8 @@ func FsckCommand() *cobra.Command {
 
 The command verifies the Raft log, the metadata and the ledger, and checks every
 replica and shard against its hash, including those on the node's drives. It
-prints one line for each problem. The exit status is 0 if none was found.`,
+prints one line for each problem, and the remedies. The exit status is 0 if
+none was found.`,
 	}
 
 	var o offline.FsckOptions
@@ -49,6 +50,9 @@ func printFsck(w io.Writer, r offline.FsckReport, blobs bool) {
 	line := func(format string, args ...any) { _, _ = fmt.Fprintf(w, format+"\n", args...) }
 	for _, p := range r.Problems {
 		line("PROBLEM   %s", p)
+	}
+	for _, remedy := range r.Remedies {
+		line("REMEDY    %s", remedy)
 	}
 
 	line("node      %s of cluster %s, incarnation %d, epoch %d", r.Node, r.Cluster, r.Incarnation, r.Epoch)

@@ -12,6 +12,7 @@ import (
 	"ringbin/cmd/ringbin/internal/cli"
 	"ringbin/cmd/ringbin/internal/watchdog"
 	"ringbin/node"
+	"ringbin/storage"
 )
 
 // faultDrain is the time for current requests after a fault; some may hang.
@@ -26,13 +27,17 @@ func openWatchedNode(ctx context.Context, cfg node.Config) (*node.Node, error) {
 			first.Do(func() { watchdog.Arm(ctx, faultDrain+cli.CloseRest, withExitCode(err)) })
 		}
 	}
-	return node.Open(ctx, cfg, api.New)
+	n, err := node.Open(ctx, cfg, api.New)
+	return n, withExitCode(err)
 }
 
 // withExitCode gives the reason why a node has stopped its exit code.
 func withExitCode(err error) error {
 	if errors.Is(err, node.ErrRemoved) {
 		return exitcode.Attach(exitcode.Removed, err)
+	}
+	if e, ok := errors.AsType[*storage.Error](err); ok && e.Kind == storage.KindCorrupt && e.Text != "" { // it names a damaged file
+		return exitcode.Attach(exitcode.Config, err)
 	}
 	return err
 }
