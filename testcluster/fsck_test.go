@@ -64,7 +64,7 @@ func TestFsck(t *testing.T) {
 			[]string{"blob " + cids[3].String()},
 		},
 		"a flipped bit in a term":       {damageTerm, []string{"CurrentTerm in the raft log fails its check"}},
-		"a missing log entry":           {dropEntry, []string{"raft log: entry"}},
+		"a missing log entry":           {dropEntry, []string{"raft.db is missing or damaged: entry"}},
 		"a flipped byte in an entry":    {damageEntry, []string{"fails its checksum"}},
 		"no metadata":                   {func(t *testing.T, dir string) { t.Helper(); remove(t, filepath.Join(dir, "meta")) }, []string{"meta/ is missing"}},
 		"no node.json that can be read": {func(t *testing.T, dir string) { t.Helper(); rewrite(t, filepath.Join(dir, "node.json"), []byte("{")) }, []string{"node.json"}},
