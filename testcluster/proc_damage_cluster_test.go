@@ -247,7 +247,14 @@ func TestDamagedStandby(t *testing.T) {
 				rewrite(t, dir+strings.TrimPrefix(paths[len(paths)-1], intact), damaged)
 			}
 			prepare()
-			follow = append(follow, followBriefly(t, bin, dir, secret, p))
+			said := followBriefly(t, bin, dir, secret, p)
+			if said != "follows" && glob != datadir.IdentityFile {
+				if after := followBriefly(t, bin, dir, secret, p, "--resync"); strings.HasPrefix(after, "exits") {
+					t.Errorf("%s, %s: with --resync, the standby %s", glob, how, after)
+				}
+				said += ", --resync runs"
+			}
+			follow = append(follow, said)
 			prepare()
 			status, out := runTool(t, bin, "standby", "promote", "--data-dir", dir, "--cluster-secret-file", secret, "--dry-run", "--force")
 			t.Logf("%s, %s: promote: %.600s", glob, how, out)
@@ -262,11 +269,12 @@ func TestDamagedStandby(t *testing.T) {
 }
 
 // followBriefly runs a standby until it is healthy, exits or has had some time.
-func followBriefly(t *testing.T, bin, dir, secret string, p *processes.Cluster) (outcome string) {
+func followBriefly(t *testing.T, bin, dir, secret string, p *processes.Cluster, flags ...string) (outcome string) {
 	t.Helper()
 	var out bytes.Buffer
 	admin := testenv.FreeAddr(t)
 	cmd := exec.Command(bin, "standby", "follow", "--data-dir", dir, "--url", "http://"+p.Addr(0), "--cluster-secret-file", secret, "--admin", admin, "--free-floor-bytes=-1")
+	cmd.Args = append(cmd.Args, flags...)
 	cmd.Env, cmd.Stderr = []string{"HOME=" + t.TempDir()}, &out
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -290,6 +298,6 @@ func followBriefly(t *testing.T, bin, dir, secret string, p *processes.Cluster) 
 	if hadExited {
 		outcome = fmt.Sprint("exits with ", cmd.ProcessState.ExitCode())
 	}
-	t.Logf("follow: %s: %.600s", outcome, &out)
+	t.Logf("follow: %s: %s", outcome, tail(out.String()))
 	return outcome
 }

@@ -166,10 +166,7 @@ func (s *site) openCurrent() (err error) {
 
 	s.current, err = s.openState(known)
 	if err != nil {
-		s.damage = refusal(`the standby's metadata cannot be opened (%s): `+
-			`if it is damaged, run "ringbin standby follow --resync". `+
-			`If the primary is lost too, keep this directory, whose content "ringbin backup refill" can still read`,
-			describe(err))
+		s.damage = unreadableStateError(err)
 		return nil
 	}
 
@@ -178,6 +175,24 @@ func (s *site) openCurrent() (err error) {
 	}
 	// The record lacks the handover after a crash, or if version 1.3.0 has written it.
 	return s.save(func(r *datadir.Standby) { r.State = s.current.StandbyState })
+}
+
+func unreadableStateError(cause error) error {
+	return refusal(`the standby's metadata cannot be opened (%s): `+
+		`if it is damaged, run "ringbin standby follow --resync". `+
+		`If the primary is lost too, keep this directory, whose content "ringbin backup refill" can still read`,
+		describe(cause))
+}
+
+// halt ends all work after a fault of the metadata at a path, unless that is damaged and about to be replaced.
+func (s *site) halt(path string, cause error) {
+	r := s.record()
+	switch {
+	case !pebbledb.IsCorrupt(cause):
+		s.fail(cause)
+	case !r.Resync || path != s.statePath(r.State.Folder):
+		s.fail(unreadableStateError(cause))
+	}
 }
 
 // open opens the state and the store.

@@ -66,7 +66,7 @@ func (s *site) openMeta(path string) (*meta.FSM, error) {
 		FS:          s.FS,
 		Logger:      s.Logger,
 		Brief:       s.oneCommand,
-		OnHalt:      s.fail,
+		OnHalt:      func(err error) { s.halt(path, err) },
 		OnCondemned: func(cids []storage.CID) { s.condemned(cids) },
 	})
 }
