@@ -84,7 +84,7 @@ func TestEachBadPage(t *testing.T) {
 	for page := range len(bytes.TrimRight(file, "\x00"))/boltPageBytes + 1 {
 		for how, damaged := range pageDamages(file, page, random, 5+10*trials) {
 			mustSucceed(t, os.WriteFile(path, damaged, 0o600))
-			if err := checkBadPage(o, entries); errors.Is(err, errNoticed) {
+			if err := checkBadPage(o, entries, page); errors.Is(err, errNoticed) {
 				noticed++
 			} else if err != nil {
 				t.Errorf("page %d, %s: %v", page, how, err)
@@ -100,7 +100,7 @@ func TestEachBadPage(t *testing.T) {
 
 var errNoticed = errors.New("noticed")
 
-func checkBadPage(o LogOptions, entries []*raft.Log) error {
+func checkBadPage(o LogOptions, entries []*raft.Log, page int) error {
 	path, last := filepath.Join(o.Dir, raftFile), entries[len(entries)-1].Index
 	var problems []string
 	sum := CheckLog(o.Dir, nil, func(problem string) { problems = append(problems, problem) })
@@ -116,7 +116,7 @@ func checkBadPage(o LogOptions, entries []*raft.Log) error {
 		return errNoticed
 	}
 	defer func() { _ = l.Close() }()
-	if l.requireEntriesThrough(last) != nil { // a flipped bit has led to an earlier version of the last page
+	if page >= boltMetaPages && l.requireEntriesThrough(last) != nil { // a flipped bit has led to an earlier version of the last page
 		return errNoticed
 	}
 
