@@ -438,8 +438,8 @@ func (n *Node) buildBackgroundLoops() {
 		RequestLogFails: n.service.Requests.Failing,
 		CoderStatus:     n.coder.Status,
 		Keys:            n.keys,
-		CanSendDigests:  n.digest.CanSend,
-		DigestsFail:     n.digest.IsFailing,
+		CanMail:         n.service.Accounts.CanMail,
+		MailFails:       n.service.Accounts.IsMailFailing,
 	})
 
 	n.monitor = monitor.New(monitor.Options{
@@ -659,7 +659,7 @@ func (n *Node) close(ctx context.Context) error {
 	}
 	errs = append(errs, shutdownHTTP(ctx, n.admin)) // metrics stay available until here
 	n.wg.Wait()
-	// 8. Wait for pending emails. Sending them needs no other part of this node.
+	// 8. Wait for pending emails. Their links are stored already, and work even if the result is not recorded.
 	if n.service != nil {
 		n.service.Accounts.Close(ctx)
 	}

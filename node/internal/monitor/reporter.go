@@ -33,8 +33,8 @@ type ReporterOptions struct {
 	Certs           *httpserver.Certificate // nil without TLS on the public port
 	RequestLogFails func() bool
 	CoderStatus     func() coder.Status
-	CanSendDigests  func() bool
-	DigestsFail     func() bool
+	CanMail         func() bool
+	MailFails       func() bool
 }
 
 // Reporter collects the status that this node reports to its peers.
@@ -53,8 +53,8 @@ type Reporter struct {
 	certs           *httpserver.Certificate
 	requestLogFails func() bool
 	coderStatus     func() coder.Status
-	canSendDigests  func() bool
-	digestsFail     func() bool
+	canMail         func() bool
+	mailFails       func() bool
 
 	followerReports followerReports
 
@@ -83,8 +83,8 @@ func NewReporter(o ReporterOptions) *Reporter {
 		certs:           o.Certs,
 		requestLogFails: o.RequestLogFails,
 		coderStatus:     o.CoderStatus,
-		canSendDigests:  o.CanSendDigests,
-		digestsFail:     o.DigestsFail,
+		canMail:         o.CanMail,
+		mailFails:       o.MailFails,
 	}
 }
 
@@ -195,7 +195,7 @@ func (sr *Reporter) Status() peer.Status {
 	st.SecretPlace = sr.keys.SecretPlace()
 	st.Secrets = sr.keys.SecretsStatus()
 	st.Followers = sr.followerReports.list()
-	st.Mail = peer.MailStatus{CanSend: sr.canSendDigests(), Failing: sr.digestsFail()}
+	st.Mail = peer.MailStatus{CanSend: sr.canMail(), Failing: sr.mailFails()}
 	return st
 }
 

@@ -102,7 +102,7 @@ func New(t *testing.T) *Parts {
 	p.Reporter = monitor.NewReporter(monitor.ReporterOptions{
 		View: v, Membership: p.Membership, Keys: keys, Clock: p.Clock, Store: p.Store, Replicas: replicas,
 		Ballast: &disk.Ballast{}, Slow: &disk.Slow{}, LogWrites: logWrites,
-		RequestLogFails: never, CanSendDigests: never, DigestsFail: never,
+		RequestLogFails: never, CanMail: never, MailFails: never,
 		CoderStatus: func() coder.Status { return coder.Status{} },
 	})
 	p.Floor = floor.New(floor.Options{

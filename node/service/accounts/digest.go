@@ -46,12 +46,6 @@ func NewDigestSender(s *Service, times func() clock.Times) *DigestSender {
 	return &DigestSender{s: s, times: times, delivering: make(chan struct{}, 1)}
 }
 
-// CanSend reports whether this node has a mail server.
-func (d *DigestSender) CanSend() bool { return d.s.CanMail() }
-
-// IsFailing reports whether this node's mail server fails.
-func (d *DigestSender) IsFailing() bool { return d.s.IsMailFailing() }
-
 // Run sends the digests that become due, until ctx ends.
 func (d *DigestSender) Run(ctx context.Context) {
 	if !d.s.CanMail() {
