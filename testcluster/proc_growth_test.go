@@ -23,6 +23,7 @@ import (
 type fullVolumes struct {
 	name          string
 	size          int    // of each upload
+	volumeBytes   int64  // 0: tinyDiskBytes
 	floor         string // "": 16MiB
 	drives, coded bool
 	noByteFree    bool // another file then takes the minimum free space too
@@ -37,7 +38,7 @@ func TestAddedNodesRelieveFullVolumes(t *testing.T) {
 	setups := []fullVolumes{
 		{name: "no byte free", size: 2 << 20, noByteFree: true},
 		{name: "large blobs", size: 2 << 20},
-		{name: "small blobs", size: 60_000, floor: "160MiB"},
+		{name: "small blobs", size: 200_000, volumeBytes: 640 << 20, floor: "256MiB"},
 		{name: "drives", size: 2 << 20, drives: true, noByteFree: true},
 		{name: "coding", size: 3 << 20, coded: true},
 		{name: "drives and coding", size: 3 << 20, drives: true, coded: true, noByteFree: true},
@@ -49,7 +50,7 @@ func TestAddedNodesRelieveFullVolumes(t *testing.T) {
 
 	for _, setup := range setups {
 		for _, nodes := range sizes {
-			t.Run(fmt.Sprintf("%s, 3 to %d", setup.name, nodes), func(t *testing.T) {
+			t.Run(fmt.Sprintf("3 to %d with %s", nodes, setup.name), func(t *testing.T) {
 				(&fullCluster{fullVolumes: setup, t: t, bin: bin}).growTo(nodes)
 			})
 		}
@@ -69,7 +70,7 @@ type fullCluster struct {
 
 // newVolumes mounts the volumes of one more node, and returns its flags.
 func (c *fullCluster) newVolumes() (dataDir string, flags []string) {
-	volume := testenv.SmallDisk(c.t, tinyDiskBytes)
+	volume := testenv.SmallDisk(c.t, cmp.Or(c.volumeBytes, tinyDiskBytes))
 	c.volumes = append(c.volumes, volume)
 	flags = []string{"--free-floor-bytes=" + cmp.Or(c.floor, "16MiB"), "--ballast-bytes=4MiB"}
 	if !c.drives {
@@ -136,7 +137,7 @@ func (c *fullCluster) fill() {
 		c.storeCodedContent()
 	}
 	for c.upload(1) {
-		if c.uploads%4 == 0 && c.size > 1<<20 {
+		if c.uploads%uint64(8<<20/c.size) == 0 {
 			time.Sleep(250 * time.Millisecond) // a node measures its free space once a second
 		}
 	}
