@@ -76,8 +76,9 @@ func pebbleOptions(s *Store) *pebble.Options {
 		bloomBits  = 10
 	)
 	o := &pebble.Options{
-		FS: blobFS{pebbledb.ZeroAheadFS(pebbledb.OrderedFS(s.fs)), s.files}, FormatMajorVersion: storeFormat,
-		MemTableSize: s.opts.MemTableBytes, MemTableStopWritesThreshold: 4,
+		FS:                 blobFS{thriftyFS{pebbledb.ZeroAheadFS(pebbledb.OrderedFS(s.fs)), &s.space}, s.files},
+		FormatMajorVersion: storeFormat,
+		MemTableSize:       s.opts.MemTableBytes, MemTableStopWritesThreshold: 4,
 		L0CompactionThreshold: 32, L0StopWritesThreshold: 64, LBaseMaxBytes: 1 << 30, FlushSplitBytes: fileBytes,
 		CompactionConcurrencyRange: func() (int, int) { return 1, 2 },
 	}
