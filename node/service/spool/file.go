@@ -65,8 +65,10 @@ func (s *Spool) WriteBody(ctx context.Context, body io.Reader, limit, declared i
 	if declared < 0 {
 		expected = limit / unknownSizeDivisor
 	}
-	if err := s.checkSpace(expected); err != nil {
-		return nil, err
+	if expected > fileMemoryMax { // a smaller body needs no file, so a full node can pass it to the owners
+		if err := s.checkSpace(expected); err != nil {
+			return nil, err
+		}
 	}
 	f := &File{spool: s}
 	err := f.readBody(ctx, io.LimitReader(body, limit+1), declared)

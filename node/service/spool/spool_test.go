@@ -228,3 +228,18 @@ func TestMemoryThenDisk(t *testing.T) {
 		}
 	}
 }
+
+func TestFullVolumeRefusesOnlyBodiesThatNeedAFile(t *testing.T) {
+	t.Parallel()
+	s := open(t, t.TempDir(), volume{full: func() bool { return true }})
+	f, err := s.WriteBody(t.Context(), strings.NewReader("small"), 1<<30, 5)
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.Close()
+
+	unread := strings.NewReader("large")
+	if _, err := s.WriteBody(t.Context(), unread, 1<<30, fileMemoryMax+1); storage.KindOf(err) != storage.KindFull || unread.Len() == 0 {
+		t.Errorf("%v, with %d bytes unread", err, unread.Len())
+	}
+}
