@@ -4124,7 +4124,7 @@ components:
       required: [reference]
       properties:
         reference: {type: string, minLength: 1, description: The reference of the deposit}
-        refund_id: {type: string, description: "Identifies one of several parts, each of which is taken once"}
+        refund_id: {type: string, minLength: 1, description: "Identifies one of several parts, each of which is taken once"}
         amount_cents: {type: integer, format: int64, minimum: 1, description: "Default: what remains of the deposit"}
         up_to_balance: {type: boolean, default: false, description: "Take less if the balance is lower. An empty balance still fails with deposit_spent"}
     PaymentTokenWish:

@@ -99,7 +99,7 @@ func (d *dialect) reverseDeposit(w http.ResponseWriter, r *http.Request, p httpr
 	}
 	reversal := accounts.NewReversal{
 		Account: p.ByName("id"), AmountCents: in.IntMember("amount_cents"), UpToBalance: rest.ValueOr(in.BoolMember("up_to_balance"), false),
-		RefundID: rest.ValueOr(in.StringMember("refund_id"), ""),
+		RefundID: in.StringMember("refund_id"),
 	}
 	reversal.Reference, err = requiredMember("admin.reverseDeposit", in, in.StringMember("reference"), "reference")
 	if err != nil {

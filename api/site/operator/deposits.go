@@ -52,7 +52,10 @@ func (p *Pages) deposit(v *forms.Visit) error {
 }
 
 func (p *Pages) reverseDeposit(v *forms.Visit) error {
-	r := accounts.NewReversal{Account: v.Params.ByName("id"), Reference: v.Field("reference"), RefundID: v.Field("refund_id"), UpToBalance: v.Field("up_to_balance") != ""}
+	r := accounts.NewReversal{Account: v.Params.ByName("id"), Reference: v.Field("reference"), UpToBalance: v.Field("up_to_balance") != ""}
+	if id := v.Field("refund_id"); id != "" {
+		r.RefundID = &id
+	}
 	if strings.TrimSpace(v.Field("amount")) != "" {
 		cents, err := parseAmount(v)
 		if err != nil {
@@ -67,7 +70,7 @@ func (p *Pages) reverseDeposit(v *forms.Visit) error {
 	}
 
 	if repeated {
-		return v.Unchanged(got.Reference + " was already reversed; nothing more was taken back")
+		return v.Unchanged(site.FormatMoney(got.AmountCents) + " of " + got.Reference + " was already reversed; nothing more was taken back")
 	}
 	return v.Done(fmt.Sprintf("Took back %s of the %s deposited as %s. The balance is %s",
 		site.FormatMoney(got.AmountCents), site.FormatMoney(got.DepositCents), got.Reference, site.FormatMoney(got.BalanceAfterCents)))

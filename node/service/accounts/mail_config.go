@@ -48,7 +48,7 @@ func (c SMTPConfig) Fault() (field, want string) {
 	case c.Host == "":
 		return "", ""
 	case err != nil:
-		return "smtp-from", "the sender's address"
+		return "smtp-from", `the sender's address, such as bin@example.org or "Example, Inc." <bin@example.org>`
 	case c.Port < 0 || c.Port > smtpPortMax:
 		return "smtp-port", "0 to 65535"
 	case !slices.Contains([]string{"", tlsStart, tlsImplicit, tlsNone}, c.TLS):

@@ -49,10 +49,10 @@ func (s *Service) Deposit(ctx context.Context, c Caller, account string, cents i
 
 // NewReversal describes the reversal of a deposit.
 type NewReversal struct {
-	Account, Reference string // of the deposit
-	RefundID           string // tells several reversals of one deposit apart; may be empty
-	AmountCents        *int64 // nil: what remains of the deposit
-	UpToBalance        bool   // take less if the balance is lower, instead of failing
+	Account, Reference string  // of the deposit
+	RefundID           *string // tells several reversals of one deposit apart; nil: none
+	AmountCents        *int64  // nil: what remains of the deposit
+	UpToBalance        bool    // take less if the balance is lower, instead of failing
 }
 
 // ReverseDeposit takes back a deposit or a part of it, once for each RefundID. The bool reports that an earlier request did so. It returns
@@ -70,8 +70,8 @@ func (s *Service) ReverseDeposit(ctx context.Context, c Caller, r NewReversal, i
 	cmd := meta.ReverseDeposit{
 		EntryID: ids.NewLedgerEntryID(s.state.Now()), Account: r.Account, Reference: reference, UpToBalance: r.UpToBalance, Token: c.paymentTokenHash(),
 	}
-	if r.RefundID != "" {
-		if cmd.RefundID, err = ValidateText(op, "refund_id", r.RefundID, referenceMax); err != nil {
+	if r.RefundID != nil { // an empty one is refused, or a script's unset variable would take the money again
+		if cmd.RefundID, err = ValidateText(op, "refund_id", *r.RefundID, referenceMax); err != nil {
 			return meta.Reversal{}, false, err
 		}
 	}
@@ -112,7 +112,8 @@ func explainRefusedReversal(err error) error {
 	case refusal.Code == errcode.DepositSpent && refusal.Details["balance_cents"] == int64(0):
 		explained.Text = "Nothing was reversed, because the balance is empty. Try again after the account's next deposit"
 	case refusal.Code == errcode.DepositSpent:
-		explained.Text = fmt.Sprintf("Nothing was reversed, because the balance covers only %d of %d cents. Reverse up to the balance, or try again after the account's next deposit",
+		explained.Text = fmt.Sprintf("Nothing was reversed, because the balance covers only %d of %d cents. Reverse up to the balance, "+
+			"with a new refund id if you have done so before, or try again after the account's next deposit",
 			refusal.Details["balance_cents"], refusal.Details["required_cents"])
 	default:
 		return err

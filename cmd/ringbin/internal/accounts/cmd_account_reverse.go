@@ -27,10 +27,10 @@ type reversal struct {
 
 func accountReverseCommand() *cobra.Command {
 	var in struct {
-		Reference   string `json:"reference"`
-		RefundID    string `json:"refund_id,omitempty"`
-		AmountCents *int64 `json:"amount_cents,omitempty"`
-		UpToBalance bool   `json:"up_to_balance"`
+		Reference   string  `json:"reference"`
+		RefundID    *string `json:"refund_id,omitempty"`
+		AmountCents *int64  `json:"amount_cents,omitempty"`
+		UpToBalance bool    `json:"up_to_balance"`
 	}
 	cmd := &cobra.Command{
 		Use:   "reverse ACCOUNT",
@@ -48,7 +48,7 @@ The command is safe to repeat. To refund a deposit in several parts, give each i
 	f := cmd.Flags()
 	f.StringVar(&in.Reference, "reference", "", "payment reference of the deposit (required)")
 	cents := f.Int64("amount-cents", 0, "cents to take back; default: what remains of the deposit")
-	f.StringVar(&in.RefundID, "refund-id", "", "identifies one of several parts, each of which is taken once")
+	refundID := f.String("refund-id", "", "identifies one of several parts, each of which is taken once")
 	f.BoolVar(&in.UpToBalance, "up-to-balance", false, "take what is left if the balance is too low")
 	cli.IgnoreEnvironment(f, "amount-cents")
 	cli.IgnoreEnvironment(f, "refund-id")
@@ -57,6 +57,9 @@ The command is safe to repeat. To refund a deposit in several parts, give each i
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		if f.Changed("amount-cents") {
 			in.AmountCents = cents
+		}
+		if f.Changed("refund-id") {
+			in.RefundID = refundID
 		}
 
 		err := cli.PrintResponse(cmd, c, http.MethodPost, accountPath(args[0])+"/reversal", in, func(w io.Writer, r reversal) {
