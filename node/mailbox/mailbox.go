@@ -56,6 +56,7 @@ func Parse(text string) (string, error) {
 
 	local, domain, _ := strings.Cut(parsed.Address, "@")
 	domain, ok := normalizeDomain(domain)
+	local = strings.ReplaceAll(local, "’", "'") // word processors and phones change the apostrophe of o'neil
 	address := composeLetters(local) + "@" + domain
 	if !ok || undecorate(address) != address {
 		return "", errMalformed

@@ -27,6 +27,9 @@ func TestParse(t *testing.T) {
 		}
 	}
 
+	if got, err := Parse("o’neil@example.org"); got != "o'neil@example.org" {
+		t.Errorf("a typographic apostrophe gives %q, %v", got, err)
+	}
 	for _, bare := range []string{"admin@localhost", "ann@[192.0.2.1]", "o'neil+a%41@example.org", "\u212aate@example.org", "jörg@bücher.example", "'t@example.org", "Ann@Example.ORG", "ann@straße.example"} {
 		if got, err := Parse(bare); got != bare {
 			t.Errorf("%q gives %q, %v", bare, got, err)

@@ -61,3 +61,12 @@ func TestChartTakesExactTextFromFlags(t *testing.T) {
 		}
 	}
 }
+
+// TestChartEscapesDollars: Kubernetes expands $(NAME) and $$ in the value of a variable.
+func TestChartEscapesDollars(t *testing.T) {
+	t.Parallel()
+	out := mustRenderChart(t, "ringbin", `options: {oidc-name: "a$(HOME)$$b"}`)
+	if want := `value: "a$$(HOME)$$$$b"`; !strings.Contains(out, want) {
+		t.Errorf("the result lacks %s", want)
+	}
+}

@@ -92,7 +92,7 @@ spec:
             {{- end }}
             {{- range $option, $value := .Values.options }}
             - name: RINGBIN_{{ $option | upper | replace "-" "_" }}
-              value: {{ include "ringbin.optionValue" $value | quote }}
+              value: {{ include "ringbin.optionValue" $value | replace "$" "$$" | quote }}
             {{- end }}
             - name: MAINTENANCE_PODS
               valueFrom:
