@@ -4,6 +4,8 @@ package testcluster_test
 
 import (
 	"bytes"
+	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
@@ -18,6 +20,7 @@ import (
 	"time"
 
 	"ringbin/node/datadir"
+	"ringbin/node/offline"
 	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
@@ -168,6 +171,61 @@ func TestBadPageOnThreeNodes(t *testing.T) {
 	if len(matches(t, elsewhere, "ACTIVE")) == 0 {
 		t.Error("the node no longer uses the linked folder")
 	}
+	stopProcesses(p)
+}
+
+// TestTwoDamagedLogsKeepTheLastWrites: the only intact member has missed some writes, so a rejoin would erase them.
+func TestTwoDamagedLogsKeepTheLastWrites(t *testing.T) {
+	testenv.Long(t)
+	runBesideOthers(t)
+	bin := processes.Build(t)
+	p := processes.Start(t, bin, 3, processes.Options{Args: func(int) []string { return []string{"--ballast-bytes=0"} }})
+	key := p.Account(100_000)
+	p.Stop(2)
+	uploadSome(t, p, key, 500, 600, 700)
+	for i := range 2 {
+		p.Stop(i)
+	}
+	for i := range 2 {
+		zeroUsedPages(t, p.Dir(i))
+	}
+
+	p.Start(2)
+	p.WaitFor("the intact member", func() bool { _, err := p.Reasons(2); return err == nil })
+	tool := func(i int, args ...string) (status int, out string) {
+		return runTool(t, bin, append(args, "--data-dir", p.Dir(i))...)
+	}
+	if status, out := tool(0, "cluster", "rejoin", "--yes"); status == 0 || !strings.Contains(out, "only 1 of the other members") {
+		t.Fatalf("rejoin: status %d: %s", status, out)
+	}
+	p.Stop(2)
+
+	lastIndex := func(i int) uint64 {
+		var report offline.RecoverReport
+		out, _ := p.Run(i, "cluster", "recover", "--data-dir", p.Dir(i), "--output", "json") // a dry run has a status other than 0
+		if err := json.Unmarshal(out, &report); err != nil {
+			t.Fatalf("recover: %v: %s", err, out)
+		}
+		return report.LastIndex
+	}
+	nodes := []int{0, 1, 2}
+	slices.SortStableFunc(nodes, func(a, b int) int { return cmp.Compare(lastIndex(b), lastIndex(a)) })
+	if status, out := tool(nodes[0], "cluster", "recover", "--yes"); status != 0 {
+		t.Fatalf("recover: status %d: %s", status, out)
+	}
+	p.Start(nodes[0])
+
+	for _, i := range nodes[1:] {
+		if status, out := tool(i, "cluster", "rejoin", "--yes", "--force"); status != 0 {
+			t.Fatalf("rejoin: status %d: %s", status, out)
+		}
+		if _, out := tool(i, "fsck"); !strings.Contains(out, "start the node with --join") || strings.Contains(out, "damaged") {
+			t.Errorf("fsck after the rejoin: %s", out)
+		}
+		p.Start(i)
+	}
+	p.WaitReady()
+	p.Check()
 	stopProcesses(p)
 }
 

@@ -518,7 +518,8 @@ func decodeIdentity(b []byte, path string) (Identity, error) {
 	if err != nil {
 		return id, &storage.Error{
 			Op: op, Kind: storage.KindCorrupt, Code: "identity_damaged", Err: err,
-			Text: path + " is damaged, and contains this node's identity: restore a good copy of the file, or move the data directory away and join as a new node",
+			Text: path + " is damaged, and contains this node's identity: restore a good copy of the file, or move the data directory away and join as a new node. " +
+				`A single node needs that copy, or "ringbin backup restore"`,
 		}
 	}
 	if id.Format < FormatReleased || id.Format > formatNewest {

@@ -31,7 +31,7 @@ func (d *Dir) ExplainDamage(err error) error {
 
 // MetadataRemedy tells the operator how to repair damaged metadata.
 func (d *Dir) MetadataRemedy() string {
-	if len(d.Identity().OtherMembers()) >= quorumWithoutOne {
+	if d.Identity().CanRejoinOthers() {
 		return d.rejoinRemedy()
 	}
 	return fmt.Sprintf(`move that directory away, or its content if it is a mount point, and restart the node to rebuild it from the log in %s. `+
@@ -40,6 +40,12 @@ func (d *Dir) MetadataRemedy() string {
 
 // quorumWithoutOne is the number of other members that can replace a node.
 const quorumWithoutOne = 2
+
+// CanRejoinOthers reports whether the other members would have a quorum without this node, if all of them work.
+func (id Identity) CanRejoinOthers() bool { return len(id.OtherMembers()) >= quorumWithoutOne }
+
+// RemedyWithoutQuorum tells the operator what to do if several members are damaged.
+const RemedyWithoutQuorum = `stop all nodes, run "ringbin cluster recover" on each, and recover the one with the highest last index`
 
 // LogRemedy tells the operator how to repair a damaged Raft log.
 func (d *Dir) LogRemedy() string {
@@ -61,8 +67,9 @@ func (d *Dir) LogRemedy() string {
 func (d *Dir) rejoinRemedy() string {
 	id := d.Identity()
 	addrs := slices.DeleteFunc(id.OtherMembers(), func(addr string) bool { return addr == "" })
-	return fmt.Sprintf(`run "ringbin cluster rejoin --data-dir %s --yes", then start this node with --join %s --replace %s, so that it gets the data from the other members`,
-		d.path, cmp.Or(strings.Join(addrs, ","), "HOST:PORT"), id.Node)
+	return fmt.Sprintf(`run "ringbin cluster rejoin --data-dir %s --yes", then start this node with --join %s --replace %s, so that it gets the data from the other members. `+
+		`That needs their quorum: if they have none, %s`,
+		d.path, cmp.Or(strings.Join(addrs, ","), "HOST:PORT"), id.Node, RemedyWithoutQuorum)
 }
 
 // ExplainAccessError adds an explanation to an error that keeps this process from using its

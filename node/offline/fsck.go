@@ -131,6 +131,10 @@ func (f *fsck) run(ctx context.Context) error {
 	f.withRemedy(datadir.SecretFile, f.checkSecret, secretRemedy)
 	f.withRemedy(datadir.DriveStamps, f.checkStamps, stampsRemedy)
 	f.withRemedy(datadir.Logs, func() { f.checkRequestLog(ctx) }, requestLogRemedy)
+	if f.report.Cluster == "" && !f.d.HasEntries(datadir.Raft) && !f.d.HasEntries(datadir.Meta) { // as after a rejoin
+		f.report.Remedies = append(f.report.Remedies, f.d.Path(datadir.IdentityFile)+": start the node with --join")
+		return nil
+	}
 	f.withRemedy(datadir.Raft, f.checkLog, f.logRemedy)
 	f.report.NotStarted = f.isRestoredAndNotStarted()
 	f.checkFolders()

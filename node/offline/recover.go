@@ -330,26 +330,40 @@ func (r *recovery) probeOtherMembers(ctx context.Context) {
 	if id.Join != nil {
 		addrs = append(addrs, strings.Split(*id.Join, ",")...)
 	}
+	running := probeAddresses(ctx, r.o.Dial, addrs)
+	r.report.Running = []RemovedMember{}
+	for _, m := range r.report.Removed {
+		if addr, runs := running[m.ID]; runs {
+			r.report.Running = append(r.report.Running, RemovedMember{m.ID, m.Name, addr})
+		}
+	}
+}
+
+// probeAddresses returns the nodes that respond at some addresses, each with the first of its addresses in sorted order.
+func probeAddresses(ctx context.Context, dial func(context.Context, string, string) (net.Conn, error), addrs []string) map[storage.NodeID]string {
 	slices.Sort(addrs)
 	addrs = slices.DeleteFunc(slices.Compact(addrs), func(addr string) bool { return addr == "" })
 	ctx, cancel := context.WithTimeout(ctx, askWithin)
 	defer cancel()
+
 	found := make([]storage.NodeID, len(addrs))
 	var asking errgroup.Group
 	asking.SetLimit(askAtOnce)
 	for i, addr := range addrs {
 		asking.Go(func() error {
-			found[i], _ = cluster.ProbeNodeID(ctx, r.o.Dial, addr) // an address without a member is no error
+			found[i], _ = cluster.ProbeNodeID(ctx, dial, addr) // an address without a member is no error
 			return nil
 		})
 	}
 	_ = asking.Wait()
-	r.report.Running = []RemovedMember{}
-	for _, m := range r.report.Removed {
-		if at := slices.Index(found, m.ID); at >= 0 {
-			r.report.Running = append(r.report.Running, RemovedMember{m.ID, m.Name, addrs[at]})
+
+	running := map[storage.NodeID]string{}
+	for i, id := range slices.Backward(found) {
+		if id != "" {
+			running[id] = addrs[i]
 		}
 	}
+	return running
 }
 
 // Refusal returns KindConflict if other members answer and the options do not force the recovery.
@@ -442,20 +456,4 @@ func (r *recovery) buildEpochEntry() (entry []byte, err error) {
 	entry, epoch, err := stores.NewEpochEntry(r.ahead, meta.NewEpoch{Node: self, Others: r.unnamed, Reason: reason}, rep.LastIndex+2, rep.LastTerm)
 	rep.Epoch = epoch.Number
 	return entry, err
-}
-
-// ResetMembership turns a former member into a new node that keeps its blobs. The node gets a
-// new id and joins like any other, but need not fetch the blobs that it already has.
-// Use it for the other members after a recovery, and for old disks that turn up
-// later. It returns the old and the new id.
-func ResetMembership(path string) (was, is storage.NodeID, err error) {
-	d, err := datadir.OpenForReset(path)
-	if err != nil {
-		return "", "", err
-	}
-
-	was = d.Identity().Node
-	err = d.ResetMembership()
-	is = d.Identity().Node
-	return was, is, explainFullDisk(d, errors.Join(err, d.Close()))
 }

@@ -147,13 +147,20 @@ reuse a removed node whose disks are still intact.`,
 	}
 
 	var dir string
-	var yes bool
+	var yes, force bool
 	addDataDirFlag(cmd, &dir)
 	cmd.Flags().BoolVar(&yes, "yes", false, "confirm that the node should be reset")
+	cmd.Flags().BoolVar(&force, "force", false, "reset a damaged node even if other members do not respond")
 
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if !yes {
 			return errNotSure
+		}
+
+		if !force {
+			if err := offline.CheckRejoin(cmd.Context(), dir); err != nil {
+				return err
+			}
 		}
 
 		was, is, err := offline.ResetMembership(dir)
