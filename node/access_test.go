@@ -171,7 +171,7 @@ func TestDamagedMetadataNamesTheNextStep(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	peers(map[storage.NodeID]string{"other": "10.0.0.2:8081"})
+	peers(map[storage.NodeID]string{"other": "10.0.0.2:8081", "third": "10.0.0.3:8081"})
 	fails("ringbin cluster rejoin --data-dir "+dir+" --yes", "--join 10.0.0.2:8081")
 	peers(nil)
 	fails("move that directory away")

@@ -221,6 +221,7 @@ func runUntilFile(t *testing.T, cfg node.Config, glob string) {
 	cfg.HTTP, cfg.RPC, cfg.Gossip = testenv.FreeAddr(t), testenv.FreeAddr(t), testenv.FreeAddr(t)
 	cfg.Name, cfg.FreeFloorBytes, cfg.BallastBytes = "n0", -1, 1<<20
 	cfg.Logger = slog.New(slog.DiscardHandler)
+	cfg.RaftMultiplier = testenv.RaftMultiplierFor(1)
 	n, err := node.Open(t.Context(), cfg, api.New)
 	if err != nil {
 		t.Fatal(err)

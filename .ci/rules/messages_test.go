@@ -111,10 +111,10 @@ func TestLimits(t *testing.T) {
 	right := []string{"1,000<!--a.count-->", "64 KiB<!--b/a.size-->", "0.6 seconds<!--a.wait-->"}
 	wrong := []string{"100<!--a.count-->", "64 MiB<!--b/a.size-->", "1<!--a.renamed-->", "1<!--a.twice-->", "many<!--a.count-->", "1,000 parts<!--a.count-->"}
 	violations, err := checkLimits(writeModule(t, map[string]string{
-		"go.mod":              "module ringbin\ngo 1.26\n",
-		"a/a.go":              "package a; const count, wait, twice = 1000, 600_000_000, 1",
-		"b/a/a.go":            "package a; const size, twice = 64 << 10, 1",
-		"docs/reference/a.md": strings.Join(slices.Concat(right, wrong), " | "),
+		"go.mod":                   "module ringbin\ngo 1.26\n",
+		"a/a.go":                   "package a; const count, wait, twice = 1000, 600_000_000, 1",
+		"b/a/a.go":                 "package a; const size, twice = 64 << 10, 1",
+		"docs/reference/limits.md": strings.Join(slices.Concat(right, wrong), " | "),
 	}))
 	if err != nil {
 		t.Fatal(err)

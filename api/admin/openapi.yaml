@@ -1842,13 +1842,13 @@ paths:
         required: true
         content:
           application/json:
-            schema: {$ref: '#/components/schemas/DepartureWish'}
+            schema: {$ref: '#/components/schemas/LeaveTogetherWish'}
       responses:
         "200":
           description: They leave
           content:
             application/json:
-              schema: {$ref: '#/components/schemas/Departure'}
+              schema: {$ref: '#/components/schemas/LeavingTogether'}
         "400":
           $ref: '#/components/responses/BadRequest'
         "401":
@@ -4048,7 +4048,7 @@ components:
         id: {type: string}
         leaving: {type: boolean}
         warnings: {type: array, items: {type: string}}
-    Departure:
+    LeavingTogether:
       type: object
       required: [ids, warnings]
       additionalProperties: false
@@ -4066,7 +4066,7 @@ components:
       type: object
       properties:
         force: {type: boolean, default: false, description: "Proceed even if this reduces the number of replicas or leaves no fault tolerance"}
-    DepartureWish:
+    LeaveTogetherWish:
       type: object
       required: [nodes]
       properties:

@@ -144,6 +144,8 @@ var badLastOperand = []struct {
 	{"rm $SITE/raw/$SHORT", exitcode.NotFound, "not found"},
 	{"rm $SITE/photos/$CID.jpg", exitcode.NotFound, "give the CID"},
 	{"rm $SITE/photos/$CID.jpg?X-Amz-Signature=0", exitcode.Usage, "S3 client"},
+	{"cluster leave --force n0 missing", exitcode.NotFound, `"missing"`},
+	{"cluster abort-leave n0 missing", exitcode.NotFound, `"missing"`},
 	{"login $SITE nonsense", exitcode.Usage, "nonsense"},
 	{"key grant $ACCOUNT missing --scopes lock", exitcode.NotFound, "not_found"},
 	{"key policy $ACCOUNT missing --remove", exitcode.NotFound, "has no key"},

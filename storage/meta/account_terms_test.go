@@ -442,8 +442,9 @@ func TestTermsOfReversing(t *testing.T) {
 		{"an unknown deposit", func() { c.Reference = "other" }, "not_found"},
 		{"another account's deposit", func() { c.Account = "bob" }, "not_found"},
 		{"repeated", earlier(2, 9), true},
-		{"repeated for more", both(earlier(1, 9), assign(&c.UpToBalance, true)), "idempotency_conflict"},
-		{"after a shortfall", earlier(2, 1), "idempotency_conflict"},
+		{"repeated for more", both(earlier(1, 9), assign(&c.AmountCents, 2)), "idempotency_conflict"},
+		{"what an earlier one has left", earlier(1, 9), true},
+		{"after a shortfall", earlier(2, 1), errcode.DepositSpent},
 		{"after an accepted shortfall", both(earlier(2, 1), assign(&c.UpToBalance, true)), false},
 		{"a shortfall", func() { x.putAccount(Account{ID: "ann", BalanceCents: 1}) }, errcode.DepositSpent},
 	})

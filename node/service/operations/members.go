@@ -69,8 +69,12 @@ func (s *Service) LeaveTogether(ctx context.Context, c accounts.Caller, ids []st
 		return Departure{}, err
 	}
 	ids = slices.Compact(slices.Sorted(slices.Values(ids)))
-	if err := s.requireRemainingNodes(op, ids); err != nil {
-		return Departure{}, err
+	if len(ids) == 0 {
+		return Departure{}, &storage.Error{Op: op, Kind: storage.KindInvalid, Text: "nodes: name at least one member"}
+	}
+	staying := slices.DeleteFunc(s.fsm.Nodes(), func(m meta.Node) bool { return slices.Contains(ids, m.ID) || s.view.IsLeaving(m.ID) })
+	if len(staying) > 0 && len(s.view.StorageNodesWithout(ids...)) == 0 {
+		return Departure{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the last node that stores content can't leave: add another one first"}
 	}
 
 	warnings, grave := s.manager.DescribeRedundancyLoss(ids...)
@@ -86,6 +90,9 @@ func (s *Service) LeaveTogether(ctx context.Context, c accounts.Caller, ids []st
 	if len(grave) > 0 && !force {
 		return Departure{}, refuseLeave(strings.Join(grave, "; "), ": use --force to continue")
 	}
+	if len(staying) == 0 {
+		return Departure{}, lastNodeError(op)
+	}
 
 	if err := s.drain(ctx, op, ids, force); err != nil {
 		return Departure{}, err
@@ -95,20 +102,6 @@ func (s *Service) LeaveTogether(ctx context.Context, c accounts.Caller, ids []st
 		s.logger.Info("node is leaving", "node", string(id), "warnings", departure.Warnings)
 	}
 	return departure, nil
-}
-
-// requireRemainingNodes refuses a departure that even force cannot permit.
-func (s *Service) requireRemainingNodes(op string, ids []storage.NodeID) error {
-	stays := func(m meta.Node) bool { return !slices.Contains(ids, m.ID) && !s.view.IsLeaving(m.ID) }
-	switch {
-	case len(ids) == 0:
-		return &storage.Error{Op: op, Kind: storage.KindInvalid, Text: "nodes: name at least one member"}
-	case !slices.ContainsFunc(s.fsm.Nodes(), stays):
-		return lastNodeError(op)
-	case len(s.view.StorageNodesWithout(ids...)) == 0:
-		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the last node that stores content can't leave: add another one first"}
-	}
-	return nil
 }
 
 func lastNodeError(op string) error {
