@@ -349,7 +349,7 @@ func followBriefly(t *testing.T, bin, dir, secret string, p *processes.Cluster, 
 	}
 	hadExited := len(exited) > 0
 	_ = cmd.Process.Signal(syscall.SIGTERM) // it may have exited
-	<-exited
+	<-exited                                //nolint:errcheck // its output shows a crash
 	if crashed.Match(out.Bytes()) {
 		t.Errorf("the standby has crashed: %.3000s", &out)
 	}

@@ -427,7 +427,11 @@ func (m *damagedMachine) startAndRead(t *testing.T) (status int, message string,
 
 	if status == 0 {
 		lost = countLosses(t, m.p, 0, m.key, m.balance)
-		hasExited(min(time.Duration(lost), 1) * 3 * time.Second) // a read may have made it stop
+		var patience time.Duration
+		if lost > 0 {
+			patience = 3 * time.Second // a read may have made it stop
+		}
+		hasExited(patience)
 	}
 	log := m.p.LogText(0)[logged:]
 	if at := crashed.FindStringIndex(log); at != nil {

@@ -143,13 +143,13 @@ func withMarkerLock(fs vfs.FS, path string, op func() error) error {
 }
 
 // SetMinFree changes a drive's minimum free space and nothing else, so its node may be running.
-func SetMinFree(fs vfs.FS, path string, bytes int64) error {
+func SetMinFree(fs vfs.FS, path string, minFree int64) error {
 	return storage.Wrap("drive.SetMinFree", storage.KindInternal, withMarkerLock(fs, path, func() error {
 		m, err := ReadMarker(fs, path)
 		if err != nil {
 			return err
 		}
-		m.MinFree = bytes
+		m.MinFree = minFree
 		return writeMarker(fs, path, m)
 	}))
 }

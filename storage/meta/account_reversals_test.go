@@ -96,11 +96,20 @@ func TestDepositIsRefundedInParts(t *testing.T) {
 		id            string
 		amount, takes int64
 	}{
-		{"", 50, 0}, {"", 60, refused},
-		{"a", 50, 50}, {"a", 50, 0}, {"a", 51, refused}, {"a", 0, refused},
-		{"b", 50, 50}, {"c", 151, refused},
-		{"", 0, 150}, {"", 0, 0}, {"", 50, 0}, {"b", 50, 0},
-		{"c", 1, refused}, {"c", 0, refused},
+		{"", 50, 0},
+		{"", 60, refused},
+		{"a", 50, 50},
+		{"a", 50, 0},
+		{"a", 51, refused},
+		{"a", 0, refused},
+		{"b", 50, 50},
+		{"c", 151, refused},
+		{"", 0, 150},
+		{"", 0, 0},
+		{"", 50, 0},
+		{"b", 50, 0},
+		{"c", 1, refused},
+		{"c", 0, refused},
 	} {
 		c := ReverseDeposit{EntryID: "v" + strconv.Itoa(i), Account: "bob", Reference: "r1", RefundID: step.id, AmountCents: step.amount}
 		if step.takes == refused {

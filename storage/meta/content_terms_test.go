@@ -156,7 +156,7 @@ func TestTermsOfTheFence(t *testing.T) {
 		{"an owner", func() { s.ring = new(testRing(1, 1, "n4")) }, int64(0)},
 		{"an owner in the next ring", func() { s.next = new(testRing(2, 1, "n4")) }, int64(0)},
 		{"the ring is changing for others", func() { s.next = s.ring }, true},
-		{"the ring has just changed", func() { s.ringStatus.Since = atRunning }, int64(atRunning - fenceLagMillis)},
+		{"the ring has just changed", func() { s.ringStatus.Since = atRunning }, atRunning - fenceLagMillis},
 		{"a new ring would expire no receipts", func() { s.level = Level7 }, int64(0)},
 	})
 }

@@ -24,7 +24,6 @@ const dayMillis = 24 * 60 * 60 * 1000
 
 func withLeftovers(t *testing.T, test func(c *leftoverRig)) {
 	t.Helper()
-	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := &leftoverRig{testCluster: newCluster(t, 4), now: Conditions{Now: testNow, Grace: dayMillis, RingChanged: testNow}}
 		c.r.o.Conditions = func() Conditions {
@@ -65,14 +64,15 @@ func (c *leftoverRig) after(change func(*Conditions)) {
 	time.Sleep(10 * time.Second)
 }
 
-func (c *leftoverRig) mustHaveLeftovers(when string, blobs, bytes int64) {
+func (c *leftoverRig) mustHaveLeftovers(when string, blobs, size int64) {
 	c.t.Helper()
-	if got := c.r.Leftovers(); got.Blobs != blobs || got.Bytes != bytes || c.self.store.Stats().Blobs != blobs {
-		c.t.Errorf("%s: %+v are counted, and %d stored; want %d blobs of %d bytes", when, got, c.self.store.Stats().Blobs, blobs, bytes)
+	if got := c.r.Leftovers(); got.Blobs != blobs || got.Bytes != size || c.self.store.Stats().Blobs != blobs {
+		c.t.Errorf("%s: %+v are counted, and %d stored; want %d blobs of %d bytes", when, got, c.self.store.Stats().Blobs, blobs, size)
 	}
 }
 
 func TestShortageErasesOnlyConfirmedLeftovers(t *testing.T) {
+	t.Parallel()
 	withLeftovers(t, func(c *leftoverRig) {
 		c.keep(content(1, 1000), "n1", "n2", "n3", "n4")
 		c.keep(content(2, largeBytes), "n1", "n2", "n3", "n4")
@@ -95,6 +95,7 @@ func TestShortageErasesOnlyConfirmedLeftovers(t *testing.T) {
 }
 
 func TestShortageLastsUntilTheRebalanceHasFinished(t *testing.T) {
+	t.Parallel()
 	withLeftovers(t, func(c *leftoverRig) {
 		c.after(func(now *Conditions) { now.ShortOfSpace, now.Rebalancing = true, true })
 		c.keep(content(1, 1000), "n1", "n2", "n3", "n4")
@@ -108,6 +109,7 @@ func TestShortageLastsUntilTheRebalanceHasFinished(t *testing.T) {
 }
 
 func TestLeftoversFollowTheGracePeriod(t *testing.T) {
+	t.Parallel()
 	withLeftovers(t, func(c *leftoverRig) {
 		c.keep(content(1, 1000), "n1", "n2", "n3", "n4")
 		c.after(func(now *Conditions) { now.Now += 1000 })
@@ -173,7 +175,7 @@ func TestLongReadFindsTheNewOwners(t *testing.T) {
 		c.set("n2", fault{stallAt: largeBytes})
 		r, err := c.r.OpenBlob(t.Context(), cid, 0, -1)
 		c.must(err)
-		defer r.Close()
+		defer func() { c.must(r.Close()) }()
 
 		c.setRings(ringOf(2, "n3"), nil)
 		if got, err := io.ReadAll(r); err != nil || !bytes.Equal(got, b) {

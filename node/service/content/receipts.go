@@ -144,7 +144,9 @@ func (s *Service) ProtectFromCollection(ctx context.Context, cid storage.CID) (s
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		every := func() time.Duration { return time.Duration(s.state.Settings().UnclaimedMillis()) * time.Millisecond / 4 }
+		every := func() time.Duration {
+			return time.Duration(s.state.Settings().UnclaimedMillis()) * time.Millisecond / 4
+		}
 		for periodic.SleepWatching(ctx, every, s.state.Applied.Watch, nil) == nil {
 			s.CollectReceipts(ctx, cid)
 		}

@@ -58,7 +58,7 @@ type serviceAccount struct {
 // Read reads an export from its ZIP file, or from the directory into which it was unpacked.
 func Read(name string) (*Export, error) {
 	if info, err := os.Stat(name); err == nil && info.IsDir() {
-		return readFiles(folder{name, func(file string) (fs.File, error) { return os.Open(file) }})
+		return readFiles(folder{name, func(file string) (fs.File, error) { return os.Open(file) }}) //nolint:forbidigo // no option names the files in the folder
 	}
 	data, err := optionfile.ReadBytes(name, fileBytesMax)
 	if err != nil {
