@@ -268,7 +268,8 @@ func TestRecoveryOfADamagedLogSurvivesPowerLoss(t *testing.T) {
 func TestEachBitOfASnapshotDescription(t *testing.T) {
 	t.Parallel()
 	o := LogOptions{FS: vfs.Default, Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)}
-	mustSucceed(t, BootstrapFromState(o, []storage.NodeID{"a", "b", "c"}, 20, 2, listSnapshot{index: 20}))
+	const index = 8 // one bit away from 0
+	mustSucceed(t, BootstrapFromState(o, []storage.NodeID{"a", "b", "c"}, index, 2, listSnapshot{index: index}))
 	all, err := inspectSnapshots(o.FS, o.Dir)
 	mustSucceed(t, err, all[0].fault)
 	want := all[0].meta
@@ -286,7 +287,8 @@ func TestEachBitOfASnapshotDescription(t *testing.T) {
 		mustSucceed(t, err, f.Close())
 
 		isAccepted := s.readDescription(fs) == nil
-		if isAccepted && (s.meta.Index != want.Index || s.meta.Term != want.Term || !reflect.DeepEqual(s.meta.Configuration, want.Configuration)) {
+		hasMembers := s.meta.ConfigurationIndex > 0 && reflect.DeepEqual(s.meta.Configuration, want.Configuration)
+		if isAccepted && (s.meta.Index != want.Index || s.meta.Term != want.Term || !hasMembers) {
 			t.Errorf("accepted: %s", flipped)
 		}
 	}

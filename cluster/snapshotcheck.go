@@ -90,6 +90,10 @@ func (s *storedSnapshot) readDescription(fs vfs.FS) error {
 	if !matchesName || m.Version != raft.SnapshotVersionMax || m.ConfigurationIndex > m.Index {
 		return errors.New("its description does not match its name")
 	}
+	// Raft takes members at index 0 for none, and would wait forever for an election.
+	if m.ConfigurationIndex == 0 && m.Index > 0 {
+		return errors.New("its description has no index for its members")
+	}
 	return checkConfiguration(m.Configuration)
 }
 
