@@ -18,6 +18,6 @@ func TestDialogues(t *testing.T) {
 		t.Helper()
 		// The only member of a cluster can't be removed and can't leave. It has no drive either; the script drives.txtar removes one.
 		// The cluster of a dialogue already has an account, so the script init.txtar tests initCluster.
-		dialect.CheckCoverage(t, []string{"initCluster", "removeNode", "leave", "removeDrive", "reclaimDrive"}, codesOfOneNode)
+		dialect.CheckCoverage(t, []string{"initCluster", "removeNode", "leave", "leaveTogether", "removeDrive", "reclaimDrive"}, codesOfOneNode)
 	})
 }

@@ -74,8 +74,10 @@ func logWith(t *testing.T, entries, snapshots []uint64) string {
 	if err != nil {
 		t.Fatal(err)
 	}
+	address, transport := raft.NewInmemTransport("n1")
+	members := raft.Configuration{Servers: []raft.Server{{ID: "n1", Address: address}}}
 	for _, at := range snapshots {
-		sink, err := store.Create(raft.SnapshotVersionMax, at, 1, raft.Configuration{}, 1, nil)
+		sink, err := store.Create(raft.SnapshotVersionMax, at, 1, members, 1, transport)
 		if err != nil {
 			t.Fatal(err)
 		}
