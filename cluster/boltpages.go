@@ -11,7 +11,7 @@ import (
 	"slices"
 )
 
-// bbolt trusts its pages. At a bad one it panics in a goroutine of its own, follows a cycle for ever, or reads beyond its
+// bbolt trusts its pages. At a bad one it panics in a goroutine of its own, follows a cycle endlessly, or reads beyond its
 // file. If the newer of its two meta pages is bad, it silently returns to the commit before. So this file reads the pages
 // before bbolt does. All numbers have the machine's byte order.
 //

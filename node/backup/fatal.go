@@ -27,7 +27,7 @@ func WithOnFatal(ctx context.Context, onFatal func(error)) context.Context {
 	return context.WithValue(ctx, onFatalKey{}, &fatalWatch{onFatal: onFatal, workDirs: map[string]bool{}})
 }
 
-// PrepareExit removes the work directories of a context from [WithOnFatal]. It stops their databases for ever, because
+// PrepareExit removes the work directories of a context from [WithOnFatal]. It stops their databases permanently, because
 // they would panic without their files. A second call never returns.
 func PrepareExit(ctx context.Context) {
 	w, given := ctx.Value(onFatalKey{}).(*fatalWatch)
