@@ -233,21 +233,26 @@ func TestSimShardsAreReadBeforeReplicasGo(t *testing.T) {
 	})
 }
 
-// TestSimCodingIsUndoneOnFullDrives turns coding off when both forms exist, and have filled the drives.
+// TestSimCodingIsUndoneOnFullDrives turns coding off when both forms exist, and the drives have no room for a conversion.
 func TestSimCodingIsUndoneOnFullDrives(t *testing.T) {
-	const size, floor = 39 << 20, 12 << 20
-	const floorFactor = 2 // a conversion leaves this many times the floor free
+	const size, floor = 64 << 20, 12 << 20 // one round codes everything, even if one coder has all the work
+	const floorFactor = 2                  // a conversion leaves this many times the floor free
 	o := testcluster.Options{Drives: func(int) []int64 { return []int64{driveBytes} }}
 	withCoded(t, 3, storage.Replicated, o, func(c *codedRig) {
 		for i := range 3 {
 			c.mountDriveWithFloor(i, size, floor)
 			c.waitOnDrives(i, 0)
 		}
-
-		// Two coded contents fill the drives. Whether the first round codes more depends on the random ids of the nodes,
-		// and a second round begins only after the replicas of the first are erased.
 		c.Configure(`{"erasure_coding":"4+2","deletion_grace_seconds":20}`)
-		c.WaitFor("coded content", func() bool { return c.countCoded() >= 2 })
+		c.WaitFor("coded content", func() bool { return c.countCoded() == len(c.cids) })
+
+		// With less than twice the floor, the nodes would be short of space, and erase the replicas early.
+		const left = floorFactor*floor + codedBytes/2
+		for i := range 3 {
+			d := c.Drives(i)[0]
+			d.Resize(size - int64(d.Usage().AvailBytes) + left)
+			c.Node(i).ProbeDrives(c.t.Context())
+		}
 		time.Sleep(8 * time.Second) // the members learn of each other's free space from their health checks
 		for i := range 3 {
 			if free := c.Drives(i)[0].Usage().AvailBytes; free >= floorFactor*floor+codedBytes {
