@@ -98,7 +98,7 @@ func TestRestoreReusesDriveFiles(t *testing.T) { //nolint:paralleltest // a whol
 	// One file is absent, one has a wrong bit, and one is intact only on the drive.
 	paths := slices.Sorted(maps.Keys(blobFilesIn(t, drives...)))
 	check(os.Remove(paths[0]))
-	wantFailure(full, "the drives need 512 KiB for the backup's content, but have only 0 B free")
+	wantFailure(full, "the drives need 514 KiB for the backup's content, but have only 0 B free") // with the rest of its last block
 	b, err := os.ReadFile(paths[1])
 	check(err)
 	b[len(b)/2] ^= 1

@@ -22,7 +22,7 @@ import (
 func CheckRejoin(ctx context.Context, path string) error {
 	d, err := datadir.OpenExisting(path)
 	if err != nil {
-		return nil //nolint:nilerr // ResetMembership reports it, or finishes an interrupted reset
+		return nil // ResetMembership reports it, or finishes an interrupted reset
 	}
 	defer func() { _ = d.Close() }() // it was only read
 

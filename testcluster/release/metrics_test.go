@@ -31,6 +31,7 @@ var fixedLabels = []string{"code", "reason", "le"}
 // removedLabels explains why an alert rule no longer needs a label's value.
 var removedLabels = map[string]string{
 	`code="secret_ignored"`: "a node that would ignore its configured secret refuses to start",
+	`code="digest_failed"`:  "mail_failed covers all mail, and the changelog has the upgrade step",
 }
 
 // removedMetrics explains why no query needs a metric any more.
