@@ -7,6 +7,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/storage/durable"
+	"ringbin/storage/pebbledb/manifest"
 )
 
 // OrderedFS wraps a file system for Pebble. Pebble creates a new manifest and
@@ -14,16 +15,19 @@ import (
 // directory. POSIX promises no order between two entries of a directory. After
 // power loss the marker could exist without the manifest, and the database would
 // never open again. OrderedFS therefore makes a manifest's entry durable as soon
-// as it is created.
+// as it is created. It also records how much of the manifest is synced, see [manifest.Create].
 func OrderedFS(fs vfs.FS) vfs.FS { return orderedFS{fs} }
 
 type orderedFS struct{ vfs.FS }
 
 // Create implements vfs.FS.
 func (o orderedFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File, error) {
-	f, err := o.FS.Create(name, category)
-	if err != nil || !strings.HasPrefix(o.PathBase(name), "MANIFEST-") {
-		return f, err // unwrapped, because Pebble checks the kind of error
+	if !strings.HasPrefix(o.PathBase(name), "MANIFEST-") {
+		return o.FS.Create(name, category) // unwrapped, because Pebble checks the kind of error
+	}
+	f, err := manifest.Create(o.FS, name, category)
+	if err != nil {
+		return nil, err
 	}
 	if err := durable.SyncDir(o.FS, o.PathDir(name)); err != nil {
 		return nil, errors.Join(err, f.Close())

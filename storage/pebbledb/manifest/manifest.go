@@ -31,8 +31,8 @@ var crcTable = crc32.MakeTable(crc32.Castagnoli)
 // first bad chunk on, because it assumes that power loss cut off the file there. It would delete all
 // tables that the ignored chunks name.
 //
-// A chunk that power loss did cut off is no error. Check recognizes it because it is shorter than its
-// length field says, or contains a page of zeros.
+// A chunk that power loss did cut off is no error. Check recognizes it because it lies after the bytes that
+// are known to have been synced, and is shorter than its length field says or contains a page of zeros.
 func Check(fs vfs.FS, dir string) error {
 	name, err := atomicfs.ReadMarker(fs, dir, "manifest")
 	if errors.Is(err, iofs.ErrNotExist) {
@@ -48,7 +48,15 @@ func Check(fs vfs.FS, dir string) error {
 	if err != nil {
 		return fmt.Errorf("read the manifest: %w", err)
 	}
+	synced, err := readSynced(fs, dir, name)
+	if err != nil {
+		return fmt.Errorf("read the manifest's length: %w", err)
+	}
+
 	end, ok := endOfIntactChunks(b)
+	if uint64(end) < synced {
+		return fmt.Errorf("%s: only %d of its %d bytes are intact: %w", name, end, synced, ErrCorrupt)
+	}
 	if ok || isTornTail(b[end:]) {
 		return nil
 	}
