@@ -175,6 +175,34 @@ func TestBadPageOnThreeNodes(t *testing.T) {
 	stopProcesses(p)
 }
 
+// TestBadPageOnTwoNodes follows the advice of a member without which the other has no quorum.
+func TestBadPageOnTwoNodes(t *testing.T) {
+	testenv.Long(t)
+	runBesideOthers(t)
+	bin := processes.Build(t)
+	p := processes.Start(t, bin, 2, processes.Options{Args: func(int) []string { return []string{"--ballast-bytes=0"} }})
+	key := p.Account(100_000)
+	uploadSome(t, p, key, 500, 600, 700)
+	p.WaitFor("all copies", p.Converged)
+	p.Stop(1)
+	zeroUsedPages(t, p.Dir(1))
+	message := refusedStart(t, p, 1)
+
+	p.Stop(0)
+	runAdvised(t, bin, message, "--data-dir", p.Dir(0), "--yes")
+	p.Start(0)
+	p.WaitFor("the recovered node", func() bool { return p.Ready(0) })
+
+	_, rest, _ := strings.Cut(message, "Then")
+	runAdvised(t, bin, rest)
+	p.SetFlags(1, strings.Fields(regexp.MustCompile(`--join \S+`).FindString(rest))...)
+	p.Start(1)
+	p.WaitReady()
+	uploadSome(t, p, key, 800)
+	p.Check()
+	stopProcesses(p)
+}
+
 // TestTwoDamagedLogsKeepTheLastWrites: the only intact member has missed some writes, so a rejoin would erase them.
 func TestTwoDamagedLogsKeepTheLastWrites(t *testing.T) {
 	testenv.Long(t)

@@ -46,6 +46,7 @@ const driveFiles = "*/??/*"
 
 var boltKinds = []damagedKind{
 	{name: "node.json", glob: "data/node.json", named: "node.json"},
+	{name: "node.json.copy", glob: "data/node.json.copy", named: "node.json.copy"},
 	{name: "drives.json", glob: "data/drives.json", named: "drive"},
 	{name: "drive marker", glob: "drive/ringbin-drive.json", named: "drive"},
 	{name: "cluster.secret", glob: "data/cluster.secret", named: "secret"},
@@ -64,6 +65,7 @@ var boltKinds = []damagedKind{
 	{name: "blobs/, table", glob: "data/blobs/db*/*.sst", named: "data/blobs"},
 	{name: "blobs/, write-ahead log", glob: "data/blobs/db*/*.log", named: "data/blobs"},
 	{name: "blobs/, MANIFEST", glob: "data/blobs/db*/MANIFEST-*", named: "data/blobs"},
+	{name: "blobs/, SYNCED", glob: "data/blobs/db*/SYNCED", named: "data/blobs"},
 	{name: "blobs/, OPTIONS", glob: "data/blobs/db*/OPTIONS-*", named: "data/blobs"},
 	{name: "logs/, table", glob: "data/logs/*.sst", named: "data/logs"},
 	{name: "logs/, write-ahead log", glob: "data/logs/*.log", named: "data/logs"},
@@ -386,6 +388,12 @@ func (m *damagedMachine) serve(t *testing.T, kind damagedKind) string {
 			t.Fatal(err)
 		}
 		outcome += ", a rebuild keeps all"
+	case strings.Contains(message, `"cp -p `):
+		quoted := strings.Fields(strings.Split(message, `"`)[1])
+		if out, err := exec.Command(quoted[0], quoted[1:]...).CombinedOutput(); err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+		outcome += ", its copy keeps all"
 	default:
 		return outcome
 	}

@@ -31,6 +31,7 @@ import (
 // Names inside the data directory.
 const (
 	IdentityFile = "node.json"
+	IdentityCopy = "node.json.copy"
 	LockFile     = drive.LockFile
 	DriveStamps  = drive.StampsFile
 	SecretFile   = "cluster.secret"
@@ -182,6 +183,9 @@ func lockDataDir(fs vfs.FS, path string) (io.Closer, error) {
 
 func (d *Dir) loadOrCreateIdentity() error {
 	err := d.readMemberIdentity()
+	if isNotExist(err) && d.hasLostIdentity() {
+		return d.identityDamageError("missing", err)
+	}
 	if isNotExist(err) {
 		d.id = Identity{Format: FormatReleased, Node: NewNodeID(), Incarnation: 1}
 		return d.saveIdentity()
@@ -189,6 +193,7 @@ func (d *Dir) loadOrCreateIdentity() error {
 	if err != nil {
 		return err
 	}
+	d.updateIdentityCopy()
 	return d.handleLostData()
 }
 
@@ -209,6 +214,9 @@ func (d *Dir) readAnyIdentity() error {
 		return err
 	}
 	d.id, err = decodeIdentity(b, d.Path(IdentityFile))
+	if storage.KindOf(err) == storage.KindCorrupt {
+		return d.identityDamageError("damaged", err)
+	}
 	return err
 }
 
@@ -219,6 +227,12 @@ func (d *Dir) handleLostData() error {
 	if d.id.Cluster == "" {
 		return nil
 	}
+	for _, folder := range []string{Raft, Meta, Blobs} {
+		if err := d.checkIsReachable(folder); err != nil {
+			return err
+		}
+	}
+
 	if !d.Exists(Raft) && d.id.IsAlone() && d.HasEntries(Meta) {
 		return nil // no other node has that metadata, so the start fails at the Raft log instead
 	}
@@ -363,7 +377,14 @@ func (d *Dir) saveIdentity() error {
 	if err != nil {
 		return err
 	}
-	return d.WriteFile(IdentityFile, b)
+	if err := d.removeIdentityCopy(); err != nil {
+		return err
+	}
+	if err := d.WriteFile(IdentityFile, b); err != nil {
+		return err
+	}
+	d.updateIdentityCopy()
+	return nil
 }
 
 // WriteFile replaces a file of the directory in one durable step.
@@ -410,6 +431,9 @@ func openExisting(path string, load func(*Dir) error) (*Dir, error) {
 	d := &Dir{fs: fs, path: path}
 	if path == "" {
 		return nil, storage.Invalid(op, "", "data-dir", "required")
+	}
+	if _, err := fs.Stat(d.Path(IdentityFile)); isNotExist(err) && d.hasLostIdentity() {
+		return nil, d.identityDamageError("missing", err)
 	}
 	if !d.Exists(IdentityFile) {
 		text := fmt.Sprintf("%s is not a node's data directory: it has no %s. Check the path, that its disk is mounted, and that this user may read it", path, IdentityFile)
@@ -516,11 +540,7 @@ func decodeIdentity(b []byte, path string) (Identity, error) {
 		}
 	}
 	if err != nil {
-		return id, &storage.Error{
-			Op: op, Kind: storage.KindCorrupt, Code: "identity_damaged", Err: err,
-			Text: path + " is damaged, and contains this node's identity: restore a good copy of the file, or move the data directory away and join as a new node. " +
-				`A single node needs that copy, or "ringbin backup restore"`,
-		}
+		return id, storage.E(op, storage.KindCorrupt, err)
 	}
 	if id.Format < FormatReleased || id.Format > formatNewest {
 		return id, storage.E(op, storage.KindConflict, fmt.Errorf("%s has format %d, but this version supports only %d", path, id.Format, formatNewest))

@@ -25,7 +25,7 @@ var managedNames = []string{
 
 // IsOwnName reports whether ringbin writes the entry of a data directory that has this name.
 func IsOwnName(name string) bool {
-	return name == IdentityFile || name == SecretFile || slices.Contains(managedNames, name)
+	return name == IdentityFile || name == IdentityCopy || name == SecretFile || slices.Contains(managedNames, name)
 }
 
 // NestedFolder is the data directory within a volume whose other folders stand for buckets, as they do for MinIO.

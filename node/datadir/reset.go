@@ -100,6 +100,22 @@ func (d *Dir) isLink(name string) bool {
 	return err == nil && info.Mode()&os.ModeSymlink != 0
 }
 
+// checkIsReachable refuses a folder that may only be absent for now, which is no evidence that it is lost.
+func (d *Dir) checkIsReachable(folder string) error {
+	const op = "datadir.checkIsReachable"
+	_, err := d.fs.Stat(d.Path(folder))
+	if !isNotExist(err) {
+		return ExplainAccessError(d.path, storage.Wrap(op, storage.KindInternal, err))
+	}
+	if !d.isLink(folder) {
+		return nil
+	}
+	return &storage.Error{
+		Op: op, Kind: storage.KindConflict,
+		Text: d.Path(folder) + " is a link to a folder that does not exist: mount its volume, or remove the link if that is lost",
+	}
+}
+
 // checkMayErase refuses a folder that is absent for now, has a drive, or is in use. A copy of a data directory has
 // the links of its original.
 func (d *Dir) checkMayErase(folder string) error {
@@ -109,8 +125,8 @@ func (d *Dir) checkMayErase(folder string) error {
 	if vfs.Root(d.fs) != vfs.Default {
 		return nil
 	}
-	if d.isLink(folder) && !d.Exists(folder) {
-		return refuse("%s is a link to a folder that does not exist: mount its volume, or remove the link if that is lost")
+	if err := d.checkIsReachable(folder); err != nil {
+		return err
 	}
 	if err := errors.Join(CheckHasNoDrive(d.Path(folder)), CheckHasNoDrive(d.Path(folder+ForgottenSuffix))); err != nil {
 		return err
