@@ -67,7 +67,7 @@ func (r *Replicator) ForgetUnneededAbsentCopies(ctx context.Context) error {
 }
 
 func (r *Replicator) forgetIfUnneeded(ctx context.Context, cid storage.CID) error {
-	s, err := r.erasureStanding(cid)
+	s, err := r.erasureStanding(collection{}, cid)
 	if err != nil || !r.mayForget(ctx, s) {
 		return errors.Join(err, ctx.Err())
 	}

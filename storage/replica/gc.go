@@ -177,9 +177,10 @@ func (r *Replicator) eraseCondemnedBlobs(ctx context.Context, batch []queued) {
 
 // eraseCondemnedBlob also gets the blobs of a form that was just replaced. Those stay, as leftovers.
 func (r *Replicator) eraseCondemnedBlob(ctx context.Context, cid storage.CID) error {
-	return r.withStanding(cid, func(held storage.BlobInfo, s storage.Standing) error {
+	var none collection
+	return r.withStanding(none, cid, func(held storage.BlobInfo, s storage.Standing) error {
 		r.collector.leftovers.addNew(held, s)
-		return r.eraseIfUnneeded(ctx, held, s)
+		return r.eraseIfUnneeded(ctx, none, held, s)
 	})
 }
 
@@ -262,31 +263,37 @@ func (r *Replicator) garbageCollectPage(ctx context.Context, c collection, page 
 		cids[i] = page[i].CID
 	}
 	began := time.Now()
-	standings, err := r.o.Standings(cids)
+	standings, err := r.standingsIn(c, cids...)
 	r.collector.listing.addSince(began)
 	if err != nil {
 		return err
 	}
 
-	erase := func(held storage.BlobInfo, s storage.Standing) error {
-		s.ShortOfSpace = c.hurried
-		return r.eraseIfUnneeded(ctx, held, s)
-	}
+	erase := func(held storage.BlobInfo, s storage.Standing) error { return r.eraseIfUnneeded(ctx, c, held, s) }
 	var g errgroup.Group
 	g.SetLimit(erasersMax * c.pace())
 	for i, s := range standings {
 		r.collector.leftovers.addFound(page[i], s)
-		s.ShortOfSpace = c.hurried
 		if s.Fate(page[i]) != storage.FateKeep {
-			g.Go(func() error { return r.withStanding(page[i].CID, erase) })
+			g.Go(func() error { return r.withStanding(c, page[i].CID, erase) })
 		}
 	}
 	return g.Wait()
 }
 
-// erasureStanding returns the current metadata that decides whether this node must keep its copy of a CID.
-func (r *Replicator) erasureStanding(cid storage.CID) (storage.Standing, error) {
-	s, err := r.o.Standings([]storage.CID{cid})
+// standingsIn returns the current facts by which a collection decides whether this node must keep its copies. Only a
+// hurried collection lets leftovers go early. The CIDs must be sorted.
+func (r *Replicator) standingsIn(c collection, cids ...storage.CID) ([]storage.Standing, error) {
+	all, err := r.o.Standings(cids)
+	for i := range all {
+		all[i].ShortOfSpace = c.hurried
+	}
+	return all, err
+}
+
+// erasureStanding is standingsIn for one CID.
+func (r *Replicator) erasureStanding(c collection, cid storage.CID) (storage.Standing, error) {
+	s, err := r.standingsIn(c, cid)
 	if err != nil {
 		return storage.Standing{}, err
 	}
@@ -294,12 +301,12 @@ func (r *Replicator) erasureStanding(cid storage.CID) (storage.Standing, error) 
 }
 
 // withStanding calls `use` with this node's copy of a CID and its current standing, if there is a copy.
-func (r *Replicator) withStanding(cid storage.CID, use func(storage.BlobInfo, storage.Standing) error) error {
+func (r *Replicator) withStanding(c collection, cid storage.CID, use func(storage.BlobInfo, storage.Standing) error) error {
 	held, ok, err := r.o.Owner.store.Stat(cid)
 	if err != nil || !ok {
 		return err
 	}
-	s, err := r.erasureStanding(cid)
+	s, err := r.erasureStanding(c, cid)
 	if err != nil {
 		return err
 	}
@@ -307,7 +314,7 @@ func (r *Replicator) withStanding(cid storage.CID, use func(storage.BlobInfo, st
 }
 
 // eraseIfUnneeded erases a copy if it is not needed according to its standing, both before and under its lock.
-func (r *Replicator) eraseIfUnneeded(ctx context.Context, held storage.BlobInfo, before storage.Standing) error {
+func (r *Replicator) eraseIfUnneeded(ctx context.Context, c collection, held storage.BlobInfo, before storage.Standing) error {
 	cid := held.CID
 	fate := before.Fate(held)
 	var asked testimony
@@ -326,11 +333,10 @@ func (r *Replicator) eraseIfUnneeded(ctx context.Context, held storage.BlobInfo,
 	defer r.collector.running.Release(1)
 	erased, err := r.o.Owner.store.EraseIf(ctx, cid, func(held storage.BlobInfo) (bool, error) {
 		r.o.Owner.unmarkRecentlyStored(cid)
-		now, err := r.erasureStanding(cid)
+		now, err := r.erasureStanding(c, cid)
 		if err != nil {
 			return false, err
 		}
-		now.ShortOfSpace = before.ShortOfSpace
 		fate = now.Fate(held)
 		if !asked.stillPermits(fate, now) {
 			return false, nil
@@ -372,7 +378,7 @@ func (r *Replicator) isNeeded(cid storage.CID) bool {
 
 func (r *Replicator) standingForRepair(cid storage.CID) storage.Standing {
 	if r.o.Standings != nil {
-		if s, err := r.erasureStanding(cid); err == nil {
+		if s, err := r.erasureStanding(collection{}, cid); err == nil {
 			return s
 		}
 	}
