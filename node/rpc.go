@@ -66,7 +66,7 @@ func (s rpcServer) Remnants(ctx context.Context, contents []storage.CID) ([][]st
 }
 
 func (s rpcServer) StatBlob(_ context.Context, cid storage.CID) (storage.BlobInfo, bool, error) {
-	info, ok, err := s.n.store.CheckCopy(cid)
+	info, ok, err := s.n.store.CheckWitness(cid)
 	if err == nil && (!ok || info.Corrupt) {
 		s.n.replicas.RequestRepair(cid)
 	}

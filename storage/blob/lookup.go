@@ -30,6 +30,14 @@ func (s *Store) CheckCopy(cid storage.CID) (storage.BlobInfo, bool, error) {
 	return c.BlobInfo, ok, err
 }
 
+// CheckWitness is CheckCopy for a [storage.Witness]. A copy on an unlisted drive does not count, because the operator
+// may be about to unmount that drive, or it may be another node's. One on a drive that is being removed does, because
+// the removal finishes only after it has moved.
+func (s *Store) CheckWitness(cid storage.CID) (storage.BlobInfo, bool, error) {
+	info, ok, err := s.CheckCopy(cid)
+	return info, ok && !s.drives.isUnlisted(s.DriveIDOf(cid)), err
+}
+
 // CopyStatus returns the state of a copy as CheckCopy finds it. A copy in a database that is being
 // replaced, or on a failed drive that can be read, counts as CopyGood, because other nodes can fetch it.
 // A quarantined file is hashed again first.

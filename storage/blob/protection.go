@@ -31,9 +31,13 @@ func (r *driveRegistry) mayDeleteFile(d *drive.Drive, cid storage.CID) bool {
 // mayBeDuplicate reports whether a good copy at a place makes the same blob's file on d unnecessary. A copy on an
 // unlisted drive does not, because it may be another node's, which can erase it at any time.
 func (ds *driveSet) mayBeDuplicate(d *drive.Drive, place drive.ID) bool {
-	other := ds.activeDrive(place)
-	unlisted := other != nil && other.ReadOnly()
-	return place != d.ID() && !unlisted
+	return place != d.ID() && !ds.isUnlisted(place)
+}
+
+// isUnlisted reports whether a place is a drive in service that the store only reads.
+func (ds *driveSet) isUnlisted(place drive.ID) bool {
+	d := ds.activeDrive(place)
+	return d != nil && d.ReadOnly()
 }
 
 // otherCopy names the former owner of a drive that another copy of the data directory may need.

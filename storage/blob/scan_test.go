@@ -46,6 +46,11 @@ func newTwoFiles(t *testing.T) *twoFiles {
 	return f
 }
 
+func (f *twoFiles) unlistHome() {
+	r := f.s.drives
+	r.setHandle(r.slotAt(f.home.Path()), f.home.Reopen(r.driveOptions(true)))
+}
+
 func (f *twoFiles) isOn(d *drive.Drive) bool {
 	_, err := f.m.mem.Stat(d.BlobPath(f.cid))
 	return err == nil
@@ -67,10 +72,6 @@ func (f *twoFiles) protect() { must(f.t, f.s.drives.protectKnownDrives()) }
 
 func TestRemoveDuplicate(t *testing.T) {
 	t.Parallel()
-	unlistHome := func(f *twoFiles) {
-		r := f.s.drives
-		r.setHandle(r.slotAt(f.home.Path()), f.home.Reopen(r.driveOptions(true)))
-	}
 	runOutOfFiles := func(f *twoFiles) { f.m.setFault(f.home.Path(), func(errorfs.Op) error { return syscall.EMFILE }) }
 	dropRow := func(f *twoFiles) { must(f.t, f.s.deleteIndexRow(f.cid, pebble.NoSync)) }
 	switchDuringHash := func(f *twoFiles) {
@@ -87,7 +88,7 @@ func TestRemoveDuplicate(t *testing.T) {
 		"the file is the copy":             {func(f *twoFiles) { f.other = f.home }, false},
 		"the file becomes the copy":        {switchDuringHash, false},
 		"the file is protected":            {(*twoFiles).protect, false},
-		"the copy is on an unlisted drive": {unlistHome, false},
+		"the copy is on an unlisted drive": {(*twoFiles).unlistHome, false},
 		"the copy is on a failed drive":    {(*twoFiles).failHome, false},
 		"the copy has unnoticed damage":    {(*twoFiles).damageHome, false},
 		"the copy is in quarantine":        {(*twoFiles).quarantineHome, false},

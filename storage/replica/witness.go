@@ -41,7 +41,7 @@ func (r *Replicator) areWitnessesGood(ctx context.Context, witnesses []storage.W
 // isStored asks a node, which may be this one, whether it has a blob.
 func (r *Replicator) isStored(ctx context.Context, w storage.Witness) bool {
 	if w.Node == r.o.Owner.id {
-		copied, held, err := r.o.Owner.store.CheckCopy(w.CID)
+		copied, held, err := r.o.Owner.store.CheckWitness(w.CID)
 		return err == nil && held && !copied.Corrupt
 	}
 
