@@ -127,7 +127,8 @@ type get struct {
 	listed    []storage.NodeID // all owners that have been in holders
 	skipped   []storage.NodeID // other nodes that were skipped after othersAfter
 	askedAll  bool             // every holder was asked one time: now firstByteTimeout applies
-	rechecked bool             // this node has hashed its quarantined file again
+	rechecked bool             // this node has looked at its own copy again
+	wasAbsent bool             // this node had no copy when it was asked
 	from      storage.NodeID   // "": no node was asked yet
 	reader    storage.PieceReader
 	waits     *timing.Waits
@@ -193,12 +194,22 @@ func (g *get) openNextSource(why error) error {
 		g.errs = append(g.errs, fmt.Errorf("%s: %w", g.from, storage.WithoutEOF(err)))
 	}
 	if !g.rechecked { // as a last resort, because hashing a large file takes long
-		if g.rechecked = true; g.r.o.Owner.store.Recheck(g.ctx, g.cid) {
+		g.rechecked = true
+		if g.hasCopyArrived() || g.r.o.Owner.store.Recheck(g.ctx, g.cid) {
 			g.from, g.askedAll = "", false
 			return g.openNextSource(nil)
 		}
 	}
 	return unavailable(errors.Join(g.errs...))
+}
+
+// hasCopyArrived reports whether this node has got a copy during the read. It may then be the only owner.
+func (g *get) hasCopyArrived() bool {
+	if !g.wasAbsent {
+		return false
+	}
+	own, held, err := g.r.o.Owner.store.Stat(g.cid)
+	return err == nil && held && !own.Corrupt
 }
 
 // chooseNextNode selects the next node to ask for the blob: first this node, then the other owners. Last, it
@@ -264,6 +275,7 @@ func (g *get) openLocal() (storage.PieceReader, error) {
 	s.timer.Stop()
 	if err != nil {
 		s.cancel(nil)
+		g.wasAbsent = storage.KindOf(err) == storage.KindNotFound
 		if g.ctx.Err() == nil {
 			g.r.RequestRepair(g.cid)
 		}

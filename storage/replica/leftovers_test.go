@@ -183,3 +183,24 @@ func TestLongReadFindsTheNewOwners(t *testing.T) {
 		}
 	})
 }
+
+// TestLongReadFindsTheCopyThatMovedHere: with one replica, no other node has it once the former owner has erased it.
+func TestLongReadFindsTheCopyThatMovedHere(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 2)
+		b := content(1, 4*largeBytes)
+		cid := c.keep(b, "n2")
+		c.setRings(ringOf(1, "n2"), nil)
+		c.set("n2", fault{breakAt: largeBytes})
+		r, err := c.r.OpenBlob(t.Context(), cid, 0, -1)
+		c.must(err)
+		defer func() { c.must(r.Close()) }()
+
+		c.keep(b, "n1")
+		c.setRings(ringOf(2, "n1"), nil)
+		if got, err := io.ReadAll(r); err != nil || !bytes.Equal(got, b) {
+			t.Errorf("%d of %d bytes: %v", len(got), len(b), err)
+		}
+	})
+}
