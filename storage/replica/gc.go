@@ -321,7 +321,7 @@ func (r *Replicator) eraseIfUnneeded(ctx context.Context, c collection, held sto
 	if fate == storage.FateMoved {
 		asked = testimony{witnesses: before.Witnesses, replaced: before.Replaced}
 	}
-	if fate == storage.FateKeep || fate == storage.FateMoved && !r.mayGiveUp(ctx, before) {
+	if fate == storage.FateKeep || fate == storage.FateMoved && !r.mayGiveUp(ctx, cid, before) {
 		return nil
 	}
 	if err := r.collector.erases.Wait(ctx); err != nil {

@@ -61,7 +61,7 @@ func (p *pass) queueOtherForm(listed storage.CID) error {
 		if err != nil {
 			return err
 		}
-		if (!held || info.Corrupt) && r.isOnlyInOldStore(cid) && !r.mayGiveUp(p.ctx, r.standingForRepair(cid)) {
+		if (!held || info.Corrupt) && r.isOnlyInOldStore(cid) && !r.mayGiveUp(p.ctx, cid, r.standingForRepair(cid)) {
 			p.window = append(p.window, &missingCopy{cid: cid, corrupt: held})
 		}
 	}
@@ -100,7 +100,10 @@ func (p *pass) hasQuorumOnOtherNodes(l *missingCopy) bool {
 	}
 	good := 0
 	for _, id := range l.good {
-		if id != p.r.o.Owner.id && p.r.isStored(p.ctx, storage.Witness{Node: id, CID: l.cid}) {
+		if id == p.r.o.Owner.id {
+			continue
+		}
+		if _, isGood := p.r.askWitness(p.ctx, storage.Witness{Node: id, CID: l.cid}); isGood {
 			good++
 		}
 	}

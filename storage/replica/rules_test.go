@@ -87,12 +87,13 @@ func TestMayGiveUp(t *testing.T) {
 			}
 		}
 	}
-	if c.r.mayGiveUp(t.Context(), storage.Standing{}) {
+	cid := storage.SumCID(content(1, 100))
+	if c.r.mayGiveUp(t.Context(), cid, storage.Standing{}) {
 		t.Error("permitted without witnesses")
 	}
 
 	c.script("n2", answer{readErr: errBroke})
-	if c.r.mayGiveUp(t.Context(), movedTo(storage.SumCID(content(1, 100)), "n2")) {
+	if c.r.mayGiveUp(t.Context(), cid, movedTo(cid, "n2")) {
 		t.Error("permitted although the only other copy is unreadable")
 	}
 }
@@ -148,7 +149,7 @@ func TestOwnWitnessIsChecked(t *testing.T) {
 			c.must(tt.change(d.BlobPath(cid)))
 			s := movedTo(cid, "n1")
 			s.Replaced = tt.replaced
-			if got := c.r.mayGiveUp(t.Context(), s); got != tt.want {
+			if got := c.r.mayGiveUp(t.Context(), cid, s); got != tt.want {
 				t.Errorf("%s: %t", tt.name, got)
 			}
 		}

@@ -23,26 +23,39 @@ const (
 	// checkedFor covers the time in which all owners of an old form ask for the same blob, each in its own pass.
 	checkedFor = 3 * collectEvery
 	checkedMax = 1 << 15
+	// freshFor is how long a copy counts as verified after its node has received or confirmed it. It covers the usual
+	// rebalance and the grace period after it.
+	freshFor = 7 * 24 * time.Hour
 )
 
 // areWitnessesGood reports whether there are witnesses, and each of them is a good copy.
 func (r *Replicator) areWitnessesGood(ctx context.Context, witnesses []storage.Witness) bool {
-	if slices.ContainsFunc(witnesses, r.collector.silent.has) {
-		return false
-	}
-	for _, w := range witnesses {
-		if err := r.collector.asks.Wait(ctx); err != nil || !r.isStored(ctx, w) {
-			return false
-		}
-	}
-	return len(witnesses) > 0
+	return len(r.askWitnesses(ctx, witnesses)) > 0
 }
 
-// isStored asks a node, which may be this one, whether it has a blob.
-func (r *Replicator) isStored(ctx context.Context, w storage.Witness) bool {
+// askWitnesses returns the copy of each witness, in the same order, or nil unless all of them are good.
+func (r *Replicator) askWitnesses(ctx context.Context, witnesses []storage.Witness) (copies []storage.BlobInfo) {
+	if slices.ContainsFunc(witnesses, r.collector.silent.has) {
+		return nil
+	}
+	for _, w := range witnesses {
+		if r.collector.asks.Wait(ctx) != nil {
+			return nil
+		}
+		copied, isGood := r.askWitness(ctx, w)
+		if !isGood {
+			return nil
+		}
+		copies = append(copies, copied)
+	}
+	return copies
+}
+
+// askWitness asks a node, which may be this one, whether it has a good copy of a blob.
+func (r *Replicator) askWitness(ctx context.Context, w storage.Witness) (storage.BlobInfo, bool) {
 	if w.Node == r.o.Owner.id {
 		copied, held, err := r.o.Owner.store.CheckWitness(w.CID)
-		return err == nil && held && !copied.Corrupt
+		return copied, err == nil && held && !copied.Corrupt
 	}
 
 	asking, cancel := context.WithTimeout(ctx, askTimeout)
@@ -52,7 +65,7 @@ func (r *Replicator) isStored(ctx context.Context, w storage.Witness) bool {
 	if err != nil && isUnreachable && ctx.Err() == nil {
 		r.collector.silent.add(w.Node)
 	}
-	return err == nil && held && !copied.Corrupt
+	return copied, err == nil && held && !copied.Corrupt
 }
 
 // silentWitnesses are the nodes that have not responded to a question within silentFor.
@@ -77,19 +90,43 @@ func (s *silentWitnesses) has(w storage.Witness) bool {
 	return wasSilent && time.Since(since) < silentFor
 }
 
-// mayGiveUp reports whether the witnesses allow erasing a blob of referenced content. Before a whole form goes, each
-// of them also reads its blob, because the new form has not been read since it was written. So does a sole witness,
-// which nothing could repair.
-func (r *Replicator) mayGiveUp(ctx context.Context, s storage.Standing) bool {
-	if !r.areWitnessesGood(ctx, s.Witnesses) {
+// mayGiveUp reports whether the witnesses allow erasing a blob of referenced content.
+func (r *Replicator) mayGiveUp(ctx context.Context, cid storage.CID, s storage.Standing) bool {
+	copies := r.askWitnesses(ctx, s.Witnesses)
+	if len(copies) == 0 {
 		return false
 	}
-	if mustRead := s.Replaced || len(s.Witnesses) == 1; !mustRead {
+	readers := selectReaders(cid, s, copies)
+	if len(readers) == 0 {
 		return true
 	}
 
 	// A read can take minutes, and can succeed from a cache or a spare file, so the witnesses confirm their copies again.
-	return r.areWitnessesIntact(ctx, s.Witnesses) && r.areWitnessesGood(ctx, s.Witnesses)
+	return r.areWitnessesIntact(ctx, readers) && r.areWitnessesGood(ctx, s.Witnesses)
+}
+
+// selectReaders returns the witnesses that must read their blobs before the blob `cid` goes, given their copies. Before
+// a whole form goes, all do, because the new form has not been read since it was written. So does a sole witness, which
+// nothing could repair.
+//
+// Otherwise, one verified copy of the same blob shows that this is not the last good one. Usually a new owner has just
+// hashed it. But no node fetches anything if the number of replicas falls, or if the new owners still have old copies.
+func selectReaders(cid storage.CID, s storage.Standing, copies []storage.BlobInfo) []storage.Witness {
+	if s.Replaced || len(s.Witnesses) == 1 {
+		return s.Witnesses
+	}
+
+	readers := s.Witnesses
+	for i, w := range s.Witnesses {
+		if w.CID != cid {
+			continue
+		}
+		if isFresh := s.Now-copies[i].Time < freshFor.Milliseconds(); isFresh {
+			return nil
+		}
+		readers = []storage.Witness{w}
+	}
+	return readers
 }
 
 // areWitnessesIntact makes each witness read its blob.
