@@ -13,21 +13,27 @@ import (
 	"testing"
 	"time"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"ringbin/node/service/operations"
 	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
 
+const growthFloorBytes = 16 << 20
+
 // fullVolumes describes three nodes whose volumes are filled until uploads fail.
 type fullVolumes struct {
 	name          string
-	size          int    // of each upload
-	volumeBytes   int64  // 0: tinyDiskBytes
-	floor         string // "": 16MiB
+	size          int   // of each upload
+	volumeBytes   int64 // 0: tinyDiskBytes
+	floorBytes    int64 // 0: growthFloorBytes
 	drives, coded bool
 	noByteFree    bool // another file then takes the minimum free space too
 }
+
+func (v fullVolumes) floor() int64 { return cmp.Or(v.floorBytes, growthFloorBytes) }
 
 // TestAddedNodesRelieveFullVolumes adds nodes to real processes on full volumes, with the default grace period. All
 // uploads must then succeed without a further command. RINGBIN_GROWTHS, with any value, selects all setups.
@@ -38,7 +44,7 @@ func TestAddedNodesRelieveFullVolumes(t *testing.T) {
 	setups := []fullVolumes{
 		{name: "no byte free", size: 2 << 20, noByteFree: true},
 		{name: "large blobs", size: 2 << 20},
-		{name: "small blobs", size: 200_000, volumeBytes: 640 << 20, floor: "256MiB"},
+		{name: "small blobs", size: 200_000, volumeBytes: 640 << 20, floorBytes: 256 << 20},
 		{name: "drives", size: 2 << 20, drives: true, noByteFree: true},
 		{name: "coding", size: 3 << 20, coded: true},
 		{name: "drives and coding", size: 3 << 20, drives: true, coded: true, noByteFree: true},
@@ -72,7 +78,7 @@ type fullCluster struct {
 func (c *fullCluster) newVolumes() (dataDir string, flags []string) {
 	volume := testenv.SmallDisk(c.t, cmp.Or(c.volumeBytes, tinyDiskBytes))
 	c.volumes = append(c.volumes, volume)
-	flags = []string{"--free-floor-bytes=" + cmp.Or(c.floor, "16MiB"), "--ballast-bytes=4MiB"}
+	flags = []string{fmt.Sprint("--free-floor-bytes=", c.floor()), "--ballast-bytes=4MiB"}
 	if !c.drives {
 		return filepath.Join(volume, "data"), flags
 	}
@@ -138,7 +144,7 @@ func (c *fullCluster) fill() {
 	}
 	for c.upload(1) {
 		if c.uploads%uint64(8<<20/c.size) == 0 {
-			time.Sleep(250 * time.Millisecond) // a node measures its free space once a second
+			c.awaitMeasuredSpace()
 		}
 	}
 	if !c.noByteFree {
@@ -150,6 +156,33 @@ func (c *fullCluster) fill() {
 			c.t.Fatalf("%s is not full", volume)
 		}
 	}
+}
+
+// awaitMeasuredSpace waits until nodes that are close to their floors know how little space is left. They measure it
+// only once a second, in which fast uploads could take the whole of so small a floor.
+func (c *fullCluster) awaitMeasuredSpace() {
+	const nearFloor, tolerance = 32 << 20, 2 << 20 // for each node
+	nodes := int64(len(c.volumes))
+
+	c.p.WaitFor("a measurement of the free space", func() bool {
+		var free, reported int64
+		for _, volume := range c.volumes {
+			usage, err := vfs.Default.GetDiskUsage(volume)
+			if err != nil {
+				c.t.Fatal(err)
+			}
+			free += int64(usage.AvailBytes)
+		}
+		if free > nodes*(c.floor()+nearFloor) {
+			return true
+		}
+
+		st, err := c.p.Status(0)
+		for i := range st.Nodes {
+			reported += st.Nodes[i].FreeBytes
+		}
+		return err == nil && reported <= free+nodes*tolerance
+	})
 }
 
 // storeCodedContent fills about half of the volumes with shards.
