@@ -22,6 +22,7 @@ RUN groupadd --gid 10001 ringbin \
 # The slim image has no CA certificates. Backups to HTTPS stores, OpenID Connect, mail and
 # webhooks need them.
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
+COPY --from=build /usr/share/doc/ca-certificates/copyright /usr/share/doc/ca-certificates/copyright
 COPY --from=build /src/bin/ringbin /usr/local/bin/ringbin
 COPY --from=build /src/LICENSE /usr/share/ringbin/LICENSE
 COPY --from=build /src/bin/ringbin.licenses /usr/share/ringbin/THIRD-PARTY-LICENSES.txt

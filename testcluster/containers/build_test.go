@@ -22,7 +22,10 @@ func TestBuildStageHasAllSources(t *testing.T) {
 	}
 	listed := e.output(exec.Command("go", "list", "-C", sourceRoot, "-deps", "-f", format.String(), "./cmd/ringbin"))
 
-	needed := []string{"Makefile", "cmd/ringbin/package/build.sh", "cmd/ringbin/package/licenses.sh", "cmd/ringbin/package/tags.sh"}
+	needed := []string{
+		"Makefile", "api/site/highlight/NOTICE", "cmd/ringbin/package/build.sh", "cmd/ringbin/package/glibc/COPYING.LIB",
+		"cmd/ringbin/package/licenses.sh", "cmd/ringbin/package/tags.sh",
+	}
 	for file := range strings.SplitSeq(listed, "\n") {
 		if own, ok := strings.CutPrefix(file, "ringbin/"); ok {
 			needed = append(needed, own)
@@ -57,10 +60,11 @@ func TestImagesHaveLicenses(t *testing.T) {
 	e := newEngine(t)
 	for _, target := range []string{"", "minio"} {
 		for file, want := range map[string]string{
-			"LICENSE":                  "Apache License",
-			"THIRD-PARTY-LICENSES.txt": "Source: https://pkg.go.dev/github.com/hashicorp/raft@",
+			"ringbin/LICENSE":                  "Apache License",
+			"ringbin/THIRD-PARTY-LICENSES.txt": "Source: https://pkg.go.dev/github.com/hashicorp/raft@",
+			"doc/ca-certificates/copyright":    "Mozilla Public License",
 		} {
-			text := e.docker("run", "--rm", "--entrypoint", "cat", e.image(target), "/usr/share/ringbin/"+file)
+			text := e.docker("run", "--rm", "--entrypoint", "cat", e.image(target), "/usr/share/"+file)
 			if !strings.Contains(text, want) {
 				t.Errorf("%s in the target %q lacks %q", file, target, want)
 			}

@@ -27,13 +27,41 @@ func TestInstallationHasLicenses(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	wanted := []string{"Source: https://go.dev/dl/\n\n--- LICENSE ---\n\nCopyright 2009 The Go Authors", "Mozilla Public License", "--- NOTICE ---"}
+	wanted := []string{
+		"Source: https://go.dev/dl/\n\n--- LICENSE ---\n\nCopyright 2009 The Go Authors", "Mozilla Public License", "--- NOTICE ---",
+		"GitHub Linguist", "Public Suffix List",
+	}
 	for _, module := range info.Deps {
 		wanted = append(wanted, "Source: https://pkg.go.dev/"+module.Path+"@"+module.Version+"\n\n--- ")
 	}
 	for _, want := range wanted {
 		if !strings.Contains(string(text), want) {
 			t.Errorf("the licenses lack %q", want)
+		}
+	}
+}
+
+// TestLicenseOfCLibrary expects glibc's license exactly if the program includes glibc.
+func TestLicenseOfCLibrary(t *testing.T) {
+	t.Parallel()
+	testenv.Long(t)
+	if exec.CommandContext(t.Context(), "sh", "-c", `getconf GNU_LIBC_VERSION && test -f "$(gcc -print-file-name=libc.a)"`).Run() != nil {
+		t.Skip("no static glibc on this machine")
+	}
+
+	for cgo, isLinked := range map[string]bool{"1": true, "0": false} {
+		const script = `CGO_ENABLED=$1 sh cmd/ringbin/package/licenses.sh "$2" && cat "$2"`
+		cmd := exec.CommandContext(t.Context(), "sh", "-c", script, "sh", cgo, filepath.Join(t.TempDir(), "licenses"))
+		cmd.Dir = root
+		out, err := cmd.CombinedOutput()
+		if err != nil {
+			t.Fatalf("%v: %s", err, out)
+		}
+
+		for _, text := range []string{"Source: https://ftp.gnu.org/gnu/glibc/glibc-2.", "--- COPYING.LIB ---", "--- LICENSES ---"} {
+			if strings.Contains(string(out), text) != isLinked {
+				t.Errorf("with CGO_ENABLED=%s, the presence of %q is not %t", cgo, text, isLinked)
+			}
 		}
 	}
 }
@@ -55,6 +83,9 @@ func TestModuleWithoutLicense(t *testing.T) {
 		"lib/COPYING":         "terms of the library",
 		"lib/NOTICE":          "notice of the library",
 		"lib/part/LICENSE.md": "terms of a part",
+		"lib/licenses/BSD":    "terms in a folder",
+		"lib/ATTRIB":          "terms of ported code",
+		"cmd/ringbin/NOTICE":  "terms of a table",
 	} {
 		file := filepath.Join(dir, name)
 		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, []byte(text), 0o600)); err != nil {
@@ -73,7 +104,9 @@ func TestModuleWithoutLicense(t *testing.T) {
 	}
 
 	out, err := generate()
-	for _, want := range []string{"terms of the library", "notice of the library", "terms of a part"} {
+	for _, want := range []string{
+		"terms of the library", "notice of the library", "terms of a part", "terms in a folder", "terms of ported code", "terms of a table",
+	} {
 		if err != nil || !strings.Contains(string(out), want) {
 			t.Fatalf("want %q, got %v: %s", want, err, out)
 		}

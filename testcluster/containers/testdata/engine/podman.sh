@@ -46,6 +46,7 @@ echo 'deb [trusted=yes] file:/var/local/packages ./' >/tmp/base/etc/apt/sources.
 
 # The tests provide the program and its licenses, because compiling it in a new container takes minutes.
 cp /etc/ssl/certs/ca-certificates.crt /tmp/go/etc/ssl/certs/
+cp --parents /usr/share/doc/ca-certificates/copyright /tmp/go/
 printf '#!/bin/sh\n' >/tmp/go/usr/local/bin/go
 cat >/tmp/go/usr/local/bin/make <<'MAKE'
 #!/bin/sh -e
