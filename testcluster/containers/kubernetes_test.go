@@ -13,6 +13,7 @@ const (
 	guideInstall        = "helm upgrade --install"
 	guideBackupSecret   = "generic ringbin-backup"
 	guideMarkDrive      = "ringbin-0 -- ringbin drive add"
+	guideShrink         = "--force --wait"
 	guideEndMaintenance = "ringbin-maintenance kubectl delete pod ringbin-1"
 )
 
@@ -32,6 +33,7 @@ func TestKubernetes(t *testing.T) {
 	}{
 		{"lifecycle", (*kubeUser).disruptPods},
 		{"single", (*kubeUser).runOneReplica},
+		{"rendered", (*kubeUser).shrinkWithoutLookup},
 		{"upgrade", (*kubeUser).upgradeAndRestore},
 		{"refusal", (*kubeUser).upgradeFromRefusedRelease},
 	}
@@ -142,10 +144,53 @@ func (u *kubeUser) runOneReplica() {
 	u.awaitMembers(3)
 	w.check("growth to three replicas")
 
-	u.follow("--force --wait")
+	u.sh("helm rollback ringbin")
+	u.awaitLostQuorum()
+	u.follow(guideInstall)
+	u.awaitMembers(3)
+	w.check("rollback to one replica, and three again")
+
+	u.follow(guideShrink)
 	u.sh("kubectl rollout status statefulset ringbin")
 	u.awaitMembers(1)
 	w.check("back to one replica")
+}
+
+// shrinkWithoutLookup applies rendered manifests, as Argo CD does, so the chart cannot refuse to remove members.
+func (u *kubeUser) shrinkWithoutLookup() {
+	apply := func(replicas int) {
+		u.setReplicas(replicas)
+		u.sh("helm template ringbin ./chart -f values.yaml | kubectl apply -f -")
+	}
+	apply(3)
+	w := u.startWriter()
+	u.awaitMembers(3)
+	w.check("rendered manifest")
+
+	apply(1)
+	u.awaitLostQuorum()
+	apply(3)
+	u.sh("kubectl rollout status statefulset ringbin")
+	u.awaitHealthy(3)
+	w.check("one replica without a departure, and three again")
+
+	u.sh(strings.Replace(u.block(guideShrink), "helm upgrade", "# helm upgrade", 1))
+	apply(1)
+	u.sh("kubectl rollout status statefulset ringbin")
+	u.awaitMembers(1)
+	w.check("one replica after the departures")
+}
+
+// awaitLostQuorum waits until the only pod left of three has restarted as a single replica, and names the missing members.
+func (u *kubeUser) awaitLostQuorum() {
+	u.t.Helper()
+	u.await("kubectl get pod ringbin-0 -o yaml | grep -e --bootstrap-expect=1")
+	u.awaitField("pods", "{..started} / {..ready}", "true / false")
+	u.await(`kubectl exec ringbin-0 -- ringbin doctor >findings || true
+		cat findings
+		grep ringbin-1 findings
+		grep ringbin-2 findings
+		grep 'Start the members that are down' findings`)
 }
 
 func (u *kubeUser) disruptPods() {
