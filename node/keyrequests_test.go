@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"log/slog"
+	"net/netip"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -84,14 +85,14 @@ func TestKeyRequestModes(t *testing.T) {
 	var log lockedBuffer
 	r := openWith(t, func(c *node.Config) { c.Logger = slog.New(slog.NewTextHandler(&log, nil)) })
 	ctx := t.Context()
-	_, err := r.s.Accounts.RequestKey(ctx, "Me", "me@example.com")
+	_, err := r.s.Accounts.RequestKey(ctx, visitorAddr, "Me", "me@example.com")
 	code(t, "closed", err, "key_requests_closed")
 	if storage.KindOf(err) != storage.KindUnavailable {
 		t.Errorf("closed is %v", storage.KindOf(err))
 	}
 
 	r.mode(t, "log")
-	got, err := r.s.Accounts.RequestKey(ctx, "Me", "me@example.com")
+	got, err := r.s.Accounts.RequestKey(ctx, visitorAddr, "Me", "me@example.com")
 	if err != nil || got != (accounts.KeyRequested{Delivery: "log"}) {
 		t.Fatalf("%+v %v", got, err)
 	}
@@ -100,7 +101,7 @@ func TestKeyRequestModes(t *testing.T) {
 		t.Fatalf("no token in the log:\n%s", log.String())
 	}
 	first := found[1]
-	if _, err = r.s.Accounts.RequestKey(ctx, "Me again", "ME@example.com"); err != nil {
+	if _, err = r.s.Accounts.RequestKey(ctx, visitorAddr, "Me again", "ME@example.com"); err != nil {
 		t.Fatal(err)
 	}
 	_, _, err = r.s.Accounts.PendingKey(ctx, first)
@@ -139,7 +140,7 @@ func TestKeyRequestModes(t *testing.T) {
 	code(t, "without a key", err, "auth_missing")
 
 	r.mode(t, "open")
-	got, err = r.s.Accounts.RequestKey(ctx, "You", "me@example.com")
+	got, err = r.s.Accounts.RequestKey(ctx, visitorAddr, "You", "me@example.com")
 	if err != nil || got.Delivery != "response" || len(got.Secret) != 64 {
 		t.Fatalf("%+v %v", got, err)
 	}
@@ -172,7 +173,7 @@ func TestKeyJoinsAccount(t *testing.T) {
 	}
 	r.mode(t, "mail")
 	a := r.owner(t, "a@example.com")
-	got, err := r.s.Accounts.RequestKey(t.Context(), "", "A@example.com")
+	got, err := r.s.Accounts.RequestKey(t.Context(), visitorAddr, "", "A@example.com")
 	if err != nil || got != (accounts.KeyRequested{Delivery: "email"}) {
 		t.Fatalf("%+v %v", got, err)
 	}
@@ -193,14 +194,14 @@ func TestKeyJoinsAccount(t *testing.T) {
 		t.Errorf("account %s, not %s: %v", c.Account, a.Account, err)
 	}
 	for range 4 {
-		if _, err := r.s.Accounts.RequestKey(t.Context(), "", "a@example.com"); err != nil {
+		if _, err := r.s.Accounts.RequestKey(t.Context(), visitorAddr, "", "a@example.com"); err != nil {
 			t.Fatal(err)
 		}
 	}
-	_, err = r.s.Accounts.RequestKey(t.Context(), "", "A@EXAMPLE.com")
+	_, err = r.s.Accounts.RequestKey(t.Context(), visitorAddr, "", "A@EXAMPLE.com")
 	code(t, "a sixth mail within a day", err, "rate_limited")
 	for _, bad := range []string{"", "a", "admin@localhost", "a@b@c", "a b@example.com", "a@example.com\r\nBcc: b@example.com", strings.Repeat("a", 255) + "@x"} {
-		_, err = r.s.Accounts.RequestKey(t.Context(), "", bad)
+		_, err = r.s.Accounts.RequestKey(t.Context(), visitorAddr, "", bad)
 		if storage.KindOf(err) != storage.KindInvalid {
 			t.Errorf("%q: %v", bad, err)
 		}
@@ -217,3 +218,5 @@ func TestMailedKeysNeedLevel8(t *testing.T) {
 
 	must(r.s.Operations.Init(t.Context(), r.op, accounts.FirstAccount{Public: true}.WithRandomKeys()))(t)
 }
+
+var visitorAddr = netip.MustParseAddr("192.0.2.1")

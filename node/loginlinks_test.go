@@ -287,14 +287,14 @@ func TestLoginLinksNeedAMailServer(t *testing.T) {
 	s.operate("PATCH /api/admin/settings", `{"email_login":"signup"}`, http.StatusConflict)
 	s.operate("PATCH /api/admin/settings", `{"email_login":"off","paste69":{"keys_mode":"open"}}`, http.StatusOK)
 
-	must(s.n.Service().Accounts.RequestKey(t.Context(), "Kate", "kate@example.org"))(t)
+	must(s.n.Service().Accounts.RequestKey(t.Context(), visitorAddr, "Kate", "kate@example.org"))(t)
 	s.expect("GET /api/admin/accounts", "", http.StatusOK, `"unverified_email":"kate@example.org"`, "X-Admin-Token", s.n.AdminToken())
 }
 
 func TestMailServerOpensNoKeyRequests(t *testing.T) {
 	t.Parallel()
 	s := openLinkSite(t, smtptest.Mode{})
-	_, err := s.n.Service().Accounts.RequestKey(t.Context(), "Kate", "kate@example.org")
+	_, err := s.n.Service().Accounts.RequestKey(t.Context(), visitorAddr, "Kate", "kate@example.org")
 	code(t, "requesting a key", err, "key_requests_closed")
 	s.operate("PATCH /api/admin/settings", `{"paste69":{"keys_mode":"off"}}`, http.StatusBadRequest)
 }

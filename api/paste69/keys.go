@@ -22,9 +22,9 @@ func (c *call) requestKey() error {
 	if err != nil {
 		return err
 	}
-	made, err := c.service().Accounts.RequestKey(c.r.Context(), name, email)
+	client := web.ClientAddr(c.r, c.service().Config().TrustedProxies)
+	made, err := c.service().Accounts.RequestKey(c.r.Context(), client, name, email)
 	if err != nil {
-		c.service().Limits.ReturnUnsentRequest(web.ClientAddr(c.r, c.service().Config().TrustedProxies), err)
 		return err
 	}
 

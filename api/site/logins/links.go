@@ -120,10 +120,7 @@ func (p *Pages) mailLink(r *http.Request, email string) error {
 	if err := p.s.Limits.Admit(r.Context(), limits.RateKeyRequests, accounts.Caller{}, client); err != nil {
 		return err
 	}
-
-	err := p.s.Accounts.RequestLoginLink(r.Context(), email, p.pageAfterLink(r))
-	p.s.Limits.ReturnUnsentRequest(client, err)
-	return err
+	return p.s.Accounts.RequestLoginLink(r.Context(), client, email, p.pageAfterLink(r))
 }
 
 // linkPage names the account of a link, so that a visitor notices a link that belongs to another person.

@@ -155,11 +155,5 @@ Do not forward the link, because it gives full access to your account.
 	if err != nil {
 		return err
 	}
-
-	select {
-	case err := <-result:
-		return err
-	case <-ctx.Done():
-		return mailError(ctx.Err())
-	}
+	return awaitMail(ctx, result)
 }

@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"net/netip"
 	"strings"
 	"time"
 
@@ -45,8 +46,8 @@ func (s *Service) KeysMode() string {
 
 // RequestKey handles a visitor's request for a Paste69 key. As [Service.KeysMode] says, it mails a link to the key, logs
 // that link, or returns the key. It returns KindUnavailable if keys can't be requested (key_requests_closed) or
-// the mail could not be sent (mail_failed).
-func (s *Service) RequestKey(ctx context.Context, name, typed string) (KeyRequested, error) {
+// the mail could not be sent (mail_failed), and KindUnknown if the mail server has not decided in time.
+func (s *Service) RequestKey(ctx context.Context, client netip.Addr, name, typed string) (KeyRequested, error) {
 	const op = "accounts.RequestKey"
 	email := mailbox.Address(typed)
 	if err := checkEmail(op, email); err != nil {
@@ -84,7 +85,7 @@ func (s *Service) RequestKey(ctx context.Context, name, typed string) (KeyReques
 	if mode == meta.KeysModeLog {
 		return s.logKeyLink(ctx, request, email, link)
 	}
-	return s.mailKeyLink(ctx, request, email, link)
+	return s.mailKeyLink(ctx, client, request, email, link)
 }
 
 func (s *Service) logKeyLink(ctx context.Context, request meta.RequestKey, email, link string) (KeyRequested, error) {
@@ -102,7 +103,7 @@ func (s *Service) logKeyLink(ctx context.Context, request meta.RequestKey, email
 	return KeyRequested{Delivery: "log"}, nil
 }
 
-func (s *Service) mailKeyLink(ctx context.Context, request meta.RequestKey, to, link string) (KeyRequested, error) {
+func (s *Service) mailKeyLink(ctx context.Context, client netip.Addr, request meta.RequestKey, to, link string) (KeyRequested, error) {
 	body := fmt.Sprintf(`An API key for this email address was requested at %s.
 
 Open this link to get it. The link works once and expires in 24 hours:
@@ -120,6 +121,7 @@ If you did not request a key, you can ignore this email.
 			return request
 		},
 		allowance: to,
+		client:    client,
 	})
 	if err != nil {
 		return KeyRequested{}, err

@@ -88,7 +88,7 @@ func keepsLoginCookie(site string) bool {
 // RequestLoginLink mails a link that opens the account of an address, or creates it. It does the same work for every
 // address, so neither its result nor its duration reveals an account. Only the link's page says what it opens.
 // `page` is the page to open after the login, or "".
-func (s *Service) RequestLoginLink(ctx context.Context, email, page string) error {
+func (s *Service) RequestLoginLink(ctx context.Context, client netip.Addr, email, page string) error {
 	const op = "accounts.RequestLoginLink"
 	if err := s.CheckEmailLogin(); err != nil {
 		return err
@@ -130,6 +130,7 @@ If you did not request it, you can ignore this email.
 		},
 		// The limit is counted apart from key requests. A stranger who uses it up has then mailed the owner a valid link.
 		allowance: "login " + to,
+		client:    client,
 	})
 }
 

@@ -48,7 +48,7 @@ func TestWhoGetsALoginLink(t *testing.T) {
 		r.s.mails.cfg.Host = in.smtp
 		r.s.siteURL = func() string { return in.site }
 
-		statetest.ExpectCode(t, name, r.s.RequestLoginLink(t.Context(), in.email, ""), row.want)
+		statetest.ExpectCode(t, name, r.s.RequestLoginLink(t.Context(), visitorAddr, in.email, ""), row.want)
 	}
 
 	statetest.MustRun(t, r.st, meta.SetSettings{Patch: meta.SettingsPatch{EmailLogin: new(meta.EmailLoginOnly)}})
@@ -111,7 +111,7 @@ func TestWhoGetsARequestedKey(t *testing.T) {
 		statetest.MustRun(t, r.st, meta.SetSettings{Patch: meta.SettingsPatch{Paste69: &meta.Paste69Patch{KeysMode: &row.mode}}})
 		r.s.mails.cfg.Host = row.smtp
 
-		got, err := r.s.RequestKey(t.Context(), "k", "a@example.com")
+		got, err := r.s.RequestKey(t.Context(), visitorAddr, "k", "a@example.com")
 		statetest.ExpectCode(t, fmt.Sprint(row), err, row.code)
 		if (got.Secret != "") != row.inResponse || row.inResponse && r.with(got.Secret).Account == r.account {
 			t.Errorf("%v: %+v", row, got)
@@ -148,7 +148,7 @@ func TestProviderRoleClosesKeyRequests(t *testing.T) {
 	r.s.mails.cfg.Host = "mail.test"
 	for _, mode := range []string{meta.KeysModeMail, meta.KeysModeLog, meta.KeysModeOpen} {
 		statetest.MustRun(t, r.st, meta.SetSettings{Patch: meta.SettingsPatch{Paste69: &meta.Paste69Patch{KeysMode: &mode}}})
-		_, err := r.s.RequestKey(t.Context(), "k", "b@example.com")
+		_, err := r.s.RequestKey(t.Context(), visitorAddr, "k", "b@example.com")
 		statetest.ExpectCode(t, mode, err, errcode.KeyRequestsClosed)
 	}
 }

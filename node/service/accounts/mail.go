@@ -17,15 +17,14 @@ import (
 // Timeouts and limits for sending e-mail.
 const (
 	// mailPatience is how long a server may take to accept the recipient before the mail fails, and how long it may
-	// take to accept the content before it counts as hanging.
+	// take to accept the content before it counts as hanging, and a visitor stops waiting.
 	mailPatience = 20 * time.Second
 	// mailTimeout covers the content. A server that checks mails for spam may take 10 minutes to accept
 	// one (RFC 5321, section 4.5.3.2.6).
 	mailTimeout       = 10 * time.Minute
 	mailConnectWithin = 5 * time.Second
 	mailQuitWithin    = 2 * time.Second
-	// mailReported is how long a visitor waits to learn whether the server accepts the content.
-	mailReported = 10 * time.Second
+
 	mailsMax     = 100 // waiting or being sent
 	mailsSending = 8   // being sent at the same time
 )
@@ -43,7 +42,7 @@ type mailer struct {
 	logger   *slog.Logger
 	outage   mailOutage
 
-	reported, patience time.Duration // mailReported and mailPatience, or less in tests
+	patience time.Duration // mailPatience, or less in tests
 
 	queue   chan struct{}   // holds one value for each mail that waits or is being sent
 	sending chan struct{}   // holds one value for each mail that is being sent
@@ -58,7 +57,7 @@ func newMailer(cfg SMTPConfig, siteURL string, dial dialFunc, logger *slog.Logge
 	cfg = cfg.withDefaults()
 
 	m := &mailer{
-		cfg: cfg, dial: dial, logger: logger, reported: mailReported, patience: mailPatience,
+		cfg: cfg, dial: dial, logger: logger, patience: mailPatience,
 		queue: make(chan struct{}, mailsMax), sending: make(chan struct{}, mailsSending),
 		tls: &tls.Config{ServerName: cfg.Host, MinVersion: tls.VersionTLS12},
 	}

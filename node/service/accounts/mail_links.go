@@ -2,8 +2,11 @@ package accounts
 
 import (
 	"context"
+	"net/netip"
 	"time"
 
+	"ringbin/storage"
+	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
 )
 
@@ -20,6 +23,8 @@ type mailedLink struct {
 	request func(tentative bool) meta.Command
 	// allowance names the daily limit that the mail counts against, or is "" for the operator's mail.
 	allowance string
+	// client is the visitor's address, whose own limit has already counted the request.
+	client netip.Addr
 }
 
 // mailLink stores a link and mails it. Unless the server accepts the mail, the link uses up no allowance and replaces
@@ -27,17 +32,15 @@ type mailedLink struct {
 //
 // The mail continues when ctx ends. Otherwise a client could get its allowance back for a mail that has arrived.
 func (s *Service) mailLink(ctx context.Context, link mailedLink) (<-chan error, error) {
-	giveBack := func() {}
 	if link.allowance != "" {
 		if err := s.allowances.AdmitEmail(link.allowance); err != nil {
 			return nil, err
 		}
-		giveBack = func() { s.allowances.ReturnEmail(link.allowance) }
 	}
 
 	d, err := s.mails.begin(context.WithoutCancel(ctx), link.letter)
 	if err != nil {
-		giveBack()
+		s.returnAllowances(link, err)
 		return nil, err
 	}
 
@@ -46,7 +49,7 @@ func (s *Service) mailLink(ctx context.Context, link mailedLink) (<-chan error, 
 	tentative := s.state.Applied.Level() >= meta.Level8
 	if err := s.state.RunCommandFor(ctx, link.by, link.request(tentative)); err != nil {
 		d.close()
-		giveBack()
+		s.returnAllowances(link, err)
 		return nil, err
 	}
 
@@ -56,7 +59,7 @@ func (s *Service) mailLink(ctx context.Context, link mailedLink) (<-chan error, 
 
 		err := d.finish()
 		if err != nil {
-			giveBack()
+			s.returnAllowances(link, err)
 		}
 		if tentative {
 			s.settleLink(meta.SettleLink{Token: link.token, Sent: err == nil})
@@ -64,6 +67,19 @@ func (s *Service) mailLink(ctx context.Context, link mailedLink) (<-chan error, 
 		result <- err
 	}()
 	return result, nil
+}
+
+// returnAllowances undoes the counting of a link that was not sent. A request for an unknown recipient still counts for
+// its client, so that a client cannot search the server's mailboxes.
+func (s *Service) returnAllowances(link mailedLink, cause error) {
+	if link.allowance == "" {
+		return
+	}
+
+	s.allowances.ReturnEmail(link.allowance)
+	if isMailWorthRetrying(cause) {
+		s.allowances.ReturnRequest(link.client)
+	}
 }
 
 func (s *Service) settleLink(c meta.SettleLink) {
@@ -75,19 +91,27 @@ func (s *Service) settleLink(c meta.SettleLink) {
 	}
 }
 
-// mailLinkToVisitor is like mailLink, and waits for the result. If the server has not decided on the content within
-// mailReported, it returns nil.
+// mailLinkToVisitor is like mailLink, and waits for the result until the server counts as hanging.
 func (s *Service) mailLinkToVisitor(ctx context.Context, link mailedLink) error {
 	result, err := s.mailLink(ctx, link)
 	if err != nil {
 		return err
 	}
 
+	ctx, cancel := context.WithTimeout(ctx, s.mails.patience)
+	defer cancel()
+	return awaitMail(ctx, result)
+}
+
+// awaitMail returns the result of a mail, or KindUnknown if ctx ends first.
+func awaitMail(ctx context.Context, result <-chan error) error {
 	select {
 	case err := <-result:
 		return err
 	case <-ctx.Done():
-	case <-time.After(s.mails.reported):
+		return &storage.Error{
+			Op: "accounts.awaitMail", Kind: storage.KindUnknown, Code: errcode.OutcomeUnknown, RetryAfter: mailTimeout,
+			Text: "The mail server has not confirmed the email yet. It may still arrive. If it does not within 10 minutes, request another",
+		}
 	}
-	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"log/slog"
+	"net/netip"
 	"regexp"
 	"strings"
 	"sync"
@@ -17,13 +18,18 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
+	"ringbin/testcluster/testenv"
 	"ringbin/testcluster/wait"
 )
+
+var visitorAddr = netip.MustParseAddr("192.0.2.1")
 
 // countedAllowances is one allowance for all addresses.
 type countedAllowances struct {
 	mu   sync.Mutex
 	left int
+
+	returnedRequests int
 }
 
 func (a *countedAllowances) AdmitEmail(string) error {
@@ -40,6 +46,12 @@ func (a *countedAllowances) ReturnEmail(string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.left++
+}
+
+func (a *countedAllowances) ReturnRequest(netip.Addr) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.returnedRequests++
 }
 
 type linkRig struct {
@@ -89,9 +101,11 @@ func (r linkRig) opens(ctx context.Context, token string) (account string, works
 }
 
 var linkRequests = map[string]func(ctx context.Context, s *Service, email string) error{
-	"login": func(ctx context.Context, s *Service, email string) error { return s.RequestLoginLink(ctx, email, "") },
+	"login": func(ctx context.Context, s *Service, email string) error {
+		return s.RequestLoginLink(ctx, visitorAddr, email, "")
+	},
 	"key": func(ctx context.Context, s *Service, email string) error {
-		_, err := s.RequestKey(ctx, "", email)
+		_, err := s.RequestKey(ctx, visitorAddr, "", email)
 		return err
 	},
 	"invitation": func(ctx context.Context, s *Service, email string) error {
@@ -132,19 +146,58 @@ func TestUnsentLinkChangesNothing(t *testing.T) {
 	}
 }
 
-// TestSlowMailServer has a server that takes longer to accept a mail than a visitor waits, and a visitor who leaves.
+// leaveDuringTheContent makes a request whose sender leaves once the server has the mail, and returns the mail's token.
+func (r linkRig) leaveDuringTheContent(kind string) string {
+	r.t.Helper()
+	ctx, leave := context.WithCancel(r.t.Context())
+	defer leave()
+	result := make(chan error, 1)
+	go func() { result <- linkRequests[kind](ctx, r.s, "ann@example.org") }()
+
+	token := r.nextToken()
+	leave()
+	statetest.ExpectCode(r.t, kind, <-result, errcode.OutcomeUnknown)
+	return token
+}
+
+func TestUnconfirmedMailIsNoSuccess(t *testing.T) {
+	t.Parallel()
+	for kind := range linkRequests {
+		r := newLinkRig(t, smtptest.Mode{Hold: true})
+		r.leaveDuringTheContent(kind)
+		r.s.mails.stop()
+		r.s.Close(t.Context())
+
+		want := 1
+		if kind == "invitation" {
+			want = 0
+		}
+		if a := r.s.allowances.(*countedAllowances); a.left != 2 || a.returnedRequests != want {
+			t.Errorf("%s: after the late failure, %d mails are left, and %d requests were returned", kind, a.left, a.returnedRequests)
+		}
+	}
+}
+
+func TestVisitorStopsWaitingForAHangingServer(t *testing.T) {
+	testenv.Long(t)
+	t.Parallel()
+	r := newLinkRig(t, smtptest.Mode{Hold: true})
+	r.s.mails.patience = 2 * time.Second
+
+	statetest.ExpectCode(t, "the request", r.s.RequestLoginLink(t.Context(), visitorAddr, "ann@example.org", ""), errcode.OutcomeUnknown)
+	r.server.ReleaseHeldMail()
+	r.s.Close(t.Context())
+	if _, works := r.opens(t.Context(), r.nextToken()); !works {
+		t.Error("the link in the late mail does not work")
+	}
+}
+
+// TestSlowMailServer has a server that takes longer to accept a mail than a visitor stays.
 func TestSlowMailServer(t *testing.T) {
 	t.Parallel()
 	r := newLinkRig(t, smtptest.Mode{Hold: true})
-	r.s.mails.reported = 0
 
-	var tokens []string
-	for range 2 {
-		ctx, leave := context.WithCancel(t.Context())
-		statetest.ExpectCode(t, "a request", r.s.RequestLoginLink(ctx, "ann@example.org", ""), "")
-		leave()
-		tokens = append(tokens, r.nextToken())
-	}
+	tokens := []string{r.leaveDuringTheContent("login"), r.leaveDuringTheContent("login")}
 	for _, token := range tokens {
 		if _, works := r.opens(t.Context(), token); !works {
 			t.Error("a link does not work before the server has decided")
@@ -158,7 +211,7 @@ func TestSlowMailServer(t *testing.T) {
 	if firstWorks || !secondWorks {
 		t.Errorf("the first link works: %t, and the second: %t", firstWorks, secondWorks)
 	}
-	statetest.ExpectCode(t, "above the limit", r.s.RequestLoginLink(t.Context(), "ann@example.org", ""), errcode.RateLimited)
+	statetest.ExpectCode(t, "above the limit", r.s.RequestLoginLink(t.Context(), visitorAddr, "ann@example.org", ""), errcode.RateLimited)
 }
 
 func TestLinkThatCannotBeStoredIsNotMailed(t *testing.T) {
@@ -173,12 +226,12 @@ func TestLinkThatCannotBeStoredIsNotMailed(t *testing.T) {
 	ctx, giveUp := context.WithCancel(t.Context())
 	giveUp()
 	for range 3 {
-		if err := r.s.RequestLoginLink(ctx, "ann@example.org", ""); err == nil || len(r.server.Mails) > 0 {
+		if err := r.s.RequestLoginLink(ctx, visitorAddr, "ann@example.org", ""); err == nil || len(r.server.Mails) > 0 {
 			t.Fatalf("%d mails, %v", len(r.server.Mails), err)
 		}
 	}
 	log.SetFaults(false, false)
-	statetest.ExpectCode(t, "with a leader", r.s.RequestLoginLink(t.Context(), "ann@example.org", ""), "")
+	statetest.ExpectCode(t, "with a leader", r.s.RequestLoginLink(t.Context(), visitorAddr, "ann@example.org", ""), "")
 }
 
 // storeAccount creates an account whose address is exactly `email`.

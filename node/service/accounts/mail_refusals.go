@@ -41,8 +41,8 @@ func isServerFault(err error) bool {
 	return !isRecipientError(err) && !errors.Is(err, errMailerBusy) && !errors.Is(err, context.Canceled)
 }
 
-// IsMailWorthRetrying reports whether a request has failed only because its mail cannot be sent at present.
-func IsMailWorthRetrying(err error) bool {
+// isMailWorthRetrying reports whether a request has failed only because its mail cannot be sent at present.
+func isMailWorthRetrying(err error) bool {
 	refusal, isOfRecipient := errors.AsType[*recipientError](err)
 	return storage.CodeOf(err) == errcode.MailFailed && (!isOfRecipient || refusal.temporary)
 }

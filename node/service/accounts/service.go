@@ -6,6 +6,7 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"net/netip"
 	"time"
 
 	"ringbin/cluster"
@@ -20,6 +21,8 @@ type Allowances interface {
 	AdmitEmail(email string) error
 	// ReturnEmail undoes AdmitEmail.
 	ReturnEmail(email string)
+	// ReturnRequest undoes the counting of a client's request for a link.
+	ReturnRequest(client netip.Addr)
 }
 
 // Options are the dependencies and settings of a Service.

@@ -164,13 +164,8 @@ func (s *Service) emailAllowance() allowance {
 	return allowancePer(24*time.Hour, s.state.Settings().Paste69.Rates.KeyRequestsPerDayEmail)
 }
 
-// ReturnUnsentRequest undoes Admit for a request of RateKeyRequests whose result says that its mail cannot be sent at
-// present. A request for an unknown recipient still counts, so that a client cannot search the server's mailboxes.
-func (s *Service) ReturnUnsentRequest(a netip.Addr, result error) {
-	if !accounts.IsMailWorthRetrying(result) {
-		return
-	}
-
+// ReturnRequest undoes Admit for a request of RateKeyRequests whose mail was not sent, up to unsentPerMinute times.
+func (s *Service) ReturnRequest(a netip.Addr) {
 	client := fairshare.ClientTenant(a)
 	if _, err := takeToken(s.rates.unsent, client, allowancePer(time.Minute, unsentPerMinute), "ip"); err != nil {
 		return
