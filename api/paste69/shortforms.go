@@ -136,6 +136,9 @@ func readKeyRequest(r *http.Request) (name, email string, err error) {
 	if bare == "" {
 		return "", "", badRequestError("email_missing", textNoEmail, nil)
 	}
+	if err := mailbox.CheckSingle(email); err != nil {
+		return "", "", err
+	}
 	if !isPlainEmailAddress(mailbox.WithASCIIDomain(bare)) {
 		return "", "", badRequestError("email_invalid", textEmail, nil)
 	}

@@ -13,7 +13,6 @@ func undecorate(text string) string {
 		bare := trim(removeInvisible(text))
 		bare = cutMailto(bare)
 		bare = cutPunctuation(bare)
-		bare = cutBrackets(bare)
 		if bare == text {
 			return text
 		}
@@ -54,14 +53,15 @@ func cutMailto(text string) string {
 	return recipient
 }
 
-// cutPunctuation removes one separator or quote, or a pair of quotes. A leading ASCII quote goes only with a final one,
-// because it can begin an address or a display name.
+// cutPunctuation removes one separator or quote, or a pair of quotes or of Markdown's marks for emphasis. A leading ASCII
+// quote or mark goes only with a final one, because it can begin an address or a display name.
 func cutPunctuation(text string) string {
 	first, firstSize := utf8.DecodeRuneInString(text)
 	last, lastSize := utf8.DecodeLastRuneInString(text)
-	isQuoted := isQuote(first) && isQuote(last) && len(text) > firstSize
+	isQuoted := isQuote(first) && isQuote(last)
+	isEmphasized := first == last && strings.ContainsRune("*_~", first)
 	switch {
-	case isQuoted:
+	case (isQuoted || isEmphasized) && len(text) > firstSize:
 		return text[firstSize : len(text)-lastSize]
 	case isQuote(last) || isSeparator(last):
 		return text[:len(text)-lastSize]
@@ -74,15 +74,3 @@ func cutPunctuation(text string) string {
 func isQuote(r rune) bool { return r == '`' || unicode.Is(unicode.Quotation_Mark, r) }
 
 func isSeparator(r rune) bool { return r == '…' || unicode.Is(unicode.Terminal_Punctuation, r) }
-
-// cutBrackets removes one pair of brackets that encloses the whole text.
-func cutBrackets(text string) string {
-	for _, pair := range []string{"<>", "()", "[]"} {
-		inner, opens := strings.CutPrefix(text, pair[:1])
-		inner, closes := strings.CutSuffix(inner, pair[1:])
-		if opens && closes && !strings.ContainsAny(inner, pair) {
-			return inner
-		}
-	}
-	return text
-}

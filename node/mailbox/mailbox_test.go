@@ -21,32 +21,55 @@ func TestParse(t *testing.T) {
 		"ann@example.org.", "ann@example.org,", "ann@example.org ;", "ann@example.org:", "ann@example.org。", ", ann@example.org", "ann@example.org'",
 		"<ann@example.org>;", "Ann <ann@example.org>;", `'"Lee, Ann" <ann@example.org>',`, "(ann@example.org).", "[mailto:ann@example.org]",
 		`"<mailto:ann@example.org>",`, "ann@ｅｘａｍｐｌｅ．ｏｒｇ",
+		"Ann Lee <ann@example.org<mailto:ann@example.org>>", "ann@example.org<mailto:ann@example.org>", "ANN@example.org <ann@example.org>;",
+		"'ann@example.org<mailto:ann@example.org>' <ann@example.org<mailto:ann@example.org>>", "Lee, Ann <ann@example.org>", "Ann (ann@example.org)",
+		"Ann [mailto:ann@example.org]", "From: ann@example.org [mailto:ann@example.org]", "To: ann@example.org", `"ann@example.org via List" <ann@example.org>`,
+		"[ann@example.org](mailto:ann@example.org)", "[Ann](mailto:ann%40example.org?subject=Hi)", "**[ann@example.org](mailto:ann@example.org)**.",
+		"**ann@example.org**,", "_ann@example.org_", "**`ann@example.org`**", "[**ann@example.org**](mailto:ann@example.org)", "- Ann (@ann) <ann@example.org>",
 	} {
 		if got, err := Parse(text); got != ann {
 			t.Errorf("%q gives %q, %v", text, got, err)
 		}
 	}
 
-	if got, err := Parse("o’neil@example.org"); got != "o'neil@example.org" {
-		t.Errorf("a typographic apostrophe gives %q, %v", got, err)
+	for text, want := range map[string]string{
+		"o’neil@example.org": "o'neil@example.org", `[a\_b@example.org](mailto:a_b@example.org)`: "a_b@example.org", "Ann <ann@[192.0.2.1]>": "ann@[192.0.2.1]",
+	} {
+		if got, err := Parse(text); got != want {
+			t.Errorf("%q gives %q, %v", text, got, err)
+		}
 	}
-	for _, bare := range []string{"admin@localhost", "ann@[192.0.2.1]", "o'neil+a%41@example.org", "\u212aate@example.org", "jörg@bücher.example", "'t@example.org", "Ann@Example.ORG", "ann@straße.example"} {
+	for _, bare := range []string{"admin@localhost", "ann@[192.0.2.1]", "o'neil+a%41@example.org", "\u212aate@example.org", "jörg@bücher.example", "'t@example.org", "_a_@example.org", "*@example.org", "Ann@Example.ORG", "ann@straße.example"} {
 		if got, err := Parse(bare); got != bare {
 			t.Errorf("%q gives %q, %v", bare, got, err)
 		}
 	}
+}
 
-	for _, refused := range []string{
-		"", "Ann", "Ann <>", "Ann <ann>", "Ann <ann@example.org", "Ann ann@example.org", "a..b@example.org", `"a,b"@example.org`,
-		"ann@example,org", "ann@exa'mple.org", "ann@xn--a.org", "\xff@example.org", "Ann <“ann@example.org>", "Lee, Ann <ann@example.org>", "Ann [mailto:ann@example.org]", "Ann (ann@example.org)",
-		"boss@example.org <ann@example.org>", `"boss@example.org" <ann@example.org>`, "boss@example.org (ann@example.org)",
-		"Ann <ann@example.org> (boss@example.org)", "=?utf-8?q?boss=40example.org?= <ann@example.org>",
-		"Ann <ann@example.org>, Bob <bob@example.org>", "bob@example.org, Ann <ann@example.org>", "<ann@example.org> bob@example.org",
-		"ann@example.org <ann@example.org>", "=?windows-1252?q?boss=40example.org?= <ann@example.org>",
-		"mailto:ann@example.org,bob@example.org", "Ann\r\nBcc: x <ann@example.org>", "mailto:ann@example.org%0D%0ABcc",
+func TestParseRefuses(t *testing.T) {
+	t.Parallel()
+	for cause, texts := range map[string][]string{
+		"a bare address": {
+			"", "Ann", "Ann <>", "Ann <ann>", "Ann <ann@example.org", "Ann ann@example.org", "Ann\u00a0ann@example.org", "a..b@example.org", `"a,b"@example.org`,
+			"ann@example,org", "ann,lee@example.org", "ann@exa'mple.org", "ann@xn--a.org", "\xff@example.org", "ann@example[.]org", "ann(.)lee@example.org",
+			"mailto:ann@example.org%0D%0ABcc",
+		},
+		"names both": {
+			"boss@example.org <ann@example.org>", `"boss@example.org" <ann@example.org>`, "boss@example.org (ann@example.org)",
+			"Ann <ann@example.org> (boss@example.org)", "=?utf-8?q?boss=40example.org?= <ann@example.org>",
+			"Ann <ann@example.org>, Bob <bob@example.org>", "bob@example.org, Ann <ann@example.org>", "<ann@example.org> bob@example.org",
+			"=?windows-1252?q?boss=40example.org?= <ann@example.org>", "mailto:ann@example.org,bob@example.org", "ann@example.org; bob@example.org",
+			"Ann <ann@example.org<mailto:bob@example.org>>", "[ann@example.org](mailto:bob%40example.org)", "kate@example.org <\u212aate@example.org>",
+		},
 	} {
-		if got, err := Parse(refused); err == nil || !strings.Contains(err.Error(), "a bare address") || Address(refused) != refused {
-			t.Errorf("%q gives %q", refused, got)
+		for _, text := range texts {
+			got, err := Parse(text)
+			if err == nil || !strings.Contains(err.Error(), cause) || Address(text) != text {
+				t.Errorf("%q gives %q, %v", text, got, err)
+			}
+			if err := CheckSingle(text); (err != nil) != (cause == "names both") {
+				t.Errorf("CheckSingle(%q): %v", text, err)
+			}
 		}
 	}
 }
@@ -96,16 +119,17 @@ func FuzzParse(f *testing.F) {
 func TestSplit(t *testing.T) {
 	t.Parallel()
 	for list, want := range map[string][]string{
-		" ,; ":                              nil,
-		"a@x,b@x; c@x\ngroup:staff user_1":  {"a@x", "b@x", "c@x", "group:staff", "user_1"},
-		`"Lee, Ann" <a@x>, Bob Ray <b@x>`:   {`"Lee, Ann" <a@x>`, "Bob Ray <b@x>"},
-		"Ann Lee <a@x>; Ray, Bob <b@x>;":    {"Ann Lee <a@x>", "Ray", "Bob <b@x>"},
-		"a@x Bob <b@x> group:staff <c@x>":   {"a@x", "Bob <b@x>", "group:staff", "<c@x>"},
-		"user_1 Ann <a@x>, user_2, B <b@x>": {"user_1", "Ann <a@x>", "user_2", "B <b@x>"},
-		"staff, Ann <a@x>":                  {"staff", "Ann <a@x>"},
-		"a@x <mailto:a@x>, b@x (Bob Ray)":   {"a@x <mailto:a@x>", "b@x (Bob Ray)"},
-		"Ann (Sales) <a@x> B [mailto:b@x]":  {"Ann (Sales) <a@x>", "B", "[mailto:b@x]"},
-		"Ann a@x":                           {"Ann", "a@x"},
+		" ,; ":                                     nil,
+		"a@x,b@x; c@x\ngroup:staff user_1":         {"a@x", "b@x", "c@x", "group:staff", "user_1"},
+		`"Lee, Ann" <a@x>, Bob Ray <b@x>`:          {`"Lee, Ann" <a@x>`, "Bob Ray <b@x>"},
+		"Ann Lee <a@x>; Ray, Bob <b@x>;":           {"Ann Lee <a@x>", "Ray", "Bob <b@x>"},
+		"a@x Bob <b@x> group:staff <c@x>":          {"a@x", "Bob <b@x>", "group:staff", "<c@x>"},
+		"user_1 Ann <a@x>, user_2, B <b@x>":        {"user_1", "Ann <a@x>", "user_2", "B <b@x>"},
+		"staff, Ann <a@x>":                         {"staff", "Ann <a@x>"},
+		"a@x <mailto:a@x>, b@x (Bob Ray)":          {"a@x <mailto:a@x>", "b@x (Bob Ray)"},
+		"Ann (Sales) <a@x> B [mailto:b@x]":         {"Ann (Sales) <a@x>", "B [mailto:b@x]"},
+		"A B <a@x<mailto:a@x>>; [B C](mailto:b@x)": {"A B <a@x<mailto:a@x>>", "[B C](mailto:b@x)"},
+		"Ann a@x": {"Ann", "a@x"},
 	} {
 		if got := Split(list); !slices.Equal(got, want) {
 			t.Errorf("%q gives %q, want %q", list, got, want)

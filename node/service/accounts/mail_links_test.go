@@ -253,6 +253,7 @@ func TestAddressHasOneForm(t *testing.T) {
 		"cat@bu\u0308cher.example":  {"cat@bücher.example", "cat@xn--bcher-kva.example"},
 		"dan@BÜCHER.example":        {"dan@bücher.example", "dan@xn--bcher-kva.example"},
 		"eve@example.org\u200b":     {"eve@example.org\u200b"},
+		"**gus@example.org**":       {"**gus@example.org**"},
 		"'fay@example.org'":         {"'fay@example.org'"},
 	} {
 		account := r.storeAccount(stored)
@@ -296,6 +297,7 @@ func TestProvidersAddressHasOneForm(t *testing.T) {
 	for claimed, opens := range map[string]bool{
 		"ann@bücher.example": true, "ann@bu\u0308cher.example.": true, " ann@bücher.example\u200b": true,
 		"a\u200bnn@bücher.example": false, "‘ann@bücher.example": false, "x<ann@bücher.example>": false,
+		"ann@bücher.example (@other.example)": false,
 	} {
 		r := newProviderRig(t, openid.Config{FirstLogin: openid.FirstMatch})
 		account := r.storeAccount("ann@xn--bcher-kva.example")
