@@ -145,6 +145,37 @@ func TestOperatorRevokesCreatedKeys(t *testing.T) {
 	c.openTab(c.accountPage, c.cookie).shows(http.StatusOK, "kept child", "!leaked child")
 }
 
+func TestOldPageAddsNoRefund(t *testing.T) {
+	t.Parallel()
+	c := newConsole(t)
+	const button = "Reverse deposit"
+	opening := "opening balance of " + c.account
+
+	first := c.openTab(c.accountPage, c.cookie)
+	second := first.press(button, "amount", "2").shows(http.StatusOK, "Took back $2.00")
+	for _, amount := range []string{"", "2", "3"} {
+		first.press(button, "amount", amount).shows(http.StatusConflict, staleTerms, "$2.00 of", "$10.48 remains")
+	}
+
+	// A concurrent form passes the check of its terms, like one that has none.
+	c.submit(c.accountPage, "do=reverse&reference="+url.QueryEscape(opening), "$2.00 of this deposit was already taken back")
+
+	c.operator("/api/admin/accounts/"+c.account+"/reversal", `{"reference":"`+opening+`","amount_cents":100,"refund_id":"re_1"}`)
+	second = second.press(button, "amount", "1").shows(http.StatusConflict, staleTerms, "$9.48 remains")
+	last := second.press(button).shows(http.StatusOK, "Took back $1.00", "The balance is $8.48")
+	last.press(button).shows(http.StatusOK, "Took back $8.48")
+	last.press(button).shows(http.StatusOK, "already reversed")
+}
+
+func TestOldPageRepeatsNoRefundOfAScript(t *testing.T) {
+	t.Parallel()
+	c := newConsole(t)
+	before := c.openTab(c.accountPage, c.cookie)
+
+	c.operator("/api/admin/accounts/"+c.account+"/reversal", `{"reference":"opening balance of `+c.account+`","amount_cents":100,"refund_id":"re_1"}`)
+	before.press("Reverse deposit", "amount", "1").shows(http.StatusConflict, staleTerms, "Balance $11.48")
+}
+
 func TestOperatorMessagesFitThePage(t *testing.T) {
 	t.Parallel()
 	c := newConsole(t)

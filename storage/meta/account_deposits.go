@@ -34,12 +34,27 @@ func (f *FSM) Deposits(account, cursor string, limit int) (page []PastDeposit, n
 			abortDamagedIf(len(rest) <= indexBytes, "malformed key in the deposits of an account")
 			e, found := table.Get[Entry](r, key(tableEntries).str(string(rest[indexBytes:])))
 			abortDamagedIf(!found, "the deposits of an account name no entry")
-			reversals := readReversals(r, e.Reference)
-			slices.SortStableFunc(reversals, func(a, b Entry) int { return cmp.Compare(a.Index, b.Index) })
-			return PastDeposit{e, reversals}
+			return withReversals(r, e)
 		})
 	})
 	return page, next, total, err
+}
+
+// DepositByReference returns an account's deposit with a reference.
+func (f *FSM) DepositByReference(account, reference string) (d PastDeposit, found bool, err error) {
+	err = f.viewSnapshot("DepositByReference", func(r table.Reader) {
+		e, exists := findDeposit(r, reference)
+		if exists && e.Credit == customerLedgerAccount(account) {
+			d, found = withReversals(r, e), true
+		}
+	})
+	return d, found, err
+}
+
+func withReversals(r table.Reader, deposit Entry) PastDeposit {
+	reversals := readReversals(r, deposit.Reference)
+	slices.SortStableFunc(reversals, func(a, b Entry) int { return cmp.Compare(a.Index, b.Index) })
+	return PastDeposit{deposit, reversals}
 }
 
 // readPageBackward returns a page of the rows under a prefix, from the last to the first. `item` gets each key without

@@ -137,7 +137,7 @@ type accountPage struct {
 	Buckets  forms.List[bucketRow]
 	Access   forms.List[objects.Reached] // to the buckets of other accounts
 	Keys     forms.List[keyRow]
-	Deposits forms.List[meta.PastDeposit]
+	Deposits forms.List[depositRow]
 
 	// A key or a login link that was just created; no other page ever shows it. Only S3 keys have NewID.
 	NewID, NewSecret, NewLink string

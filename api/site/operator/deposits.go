@@ -15,10 +15,25 @@ import (
 
 const depositsPerPage = 20
 
-func (p *Pages) listDeposits(v *forms.Visit, account string) (forms.List[meta.PastDeposit], error) {
+// depositRow is a deposit on its account's page.
+type depositRow struct{ meta.PastDeposit }
+
+// Terms tie a reversal to the earlier ones that its page showed.
+func (d depositRow) Terms() forms.Terms {
+	remaining := d.RemainingCents()
+	statement := fmt.Sprintf("%s of “%s” has been taken back, and %s remains", site.FormatMoney(d.AmountCents-remaining), d.Reference, site.FormatMoney(remaining))
+	return forms.Terms{{Name: "reversed", Statement: statement}}
+}
+
+func (p *Pages) listDeposits(v *forms.Visit, account string) (forms.List[depositRow], error) {
 	at := v.Position("deposits", depositsPerPage)
 	found, total, err := p.s.Accounts.Deposits(v.R.Context(), v.Caller, account, at.Size, at.Cursor)
-	return forms.NewList(at, found.Items, found.Next, total), err
+
+	rows := make([]depositRow, len(found.Items))
+	for i, deposit := range found.Items {
+		rows[i] = depositRow{deposit}
+	}
+	return forms.NewList(at, rows, found.Next, total), err
 }
 
 // parseAmount reads the field "amount" in cents.
@@ -51,17 +66,38 @@ func (p *Pages) deposit(v *forms.Visit) error {
 	return v.Done(fmt.Sprintf("Deposited %s as %s. The balance is %s", site.FormatMoney(got.AmountCents), got.Reference, site.FormatMoney(got.BalanceAfterCents)))
 }
 
-func (p *Pages) reverseDeposit(v *forms.Visit) error {
-	r := accounts.NewReversal{Account: v.Params.ByName("id"), Reference: v.Field("reference"), UpToBalance: v.Field("up_to_balance") != ""}
+// readReversal returns the reversal that a form asks for. Forms that show the same reversals have the same refund id,
+// so that only one of them takes effect even if they pass the check of their terms concurrently. The first has none,
+// which makes it the same reversal as that of a payment script without ids.
+func readReversal(v *forms.Visit, deposit meta.PastDeposit) (accounts.NewReversal, error) {
+	r := accounts.NewReversal{Account: v.Params.ByName("id"), Reference: deposit.Reference, UpToBalance: v.Field("up_to_balance") != ""}
 	if id := v.Field("refund_id"); id != "" {
 		r.RefundID = &id
+	} else {
+		r.AmountCents = &deposit.AmountCents // with neither, it would take what another first reversal has left
 	}
-	if strings.TrimSpace(v.Field("amount")) != "" {
-		cents, err := parseAmount(v)
-		if err != nil {
+	if strings.TrimSpace(v.Field("amount")) == "" {
+		return r, nil
+	}
+
+	cents, err := parseAmount(v)
+	r.AmountCents = &cents
+	return r, err
+}
+
+func (p *Pages) reverseDeposit(v *forms.Visit) error {
+	deposit, err := p.s.Accounts.FindDeposit(v.R.Context(), v.Caller, v.Params.ByName("id"), v.Field("reference"))
+	if err != nil {
+		return err
+	}
+	if deposit.RemainingCents() > 0 { // otherwise nothing can be taken, and there is no form to submit again
+		if err := v.Check(depositRow{deposit}.Terms()); err != nil {
 			return err
 		}
-		r.AmountCents = &cents
+	}
+	r, err := readReversal(v, deposit)
+	if err != nil {
+		return err
 	}
 
 	got, repeated, err := p.s.Accounts.ReverseDeposit(v.R.Context(), v.Caller, r, nil)

@@ -100,7 +100,7 @@ func explainRefusedReversal(err error) error {
 	remaining, exceedsRemainder := refusal.Details["remaining_cents"]
 	switch {
 	case refusal.Code == errcode.NotFound:
-		explained.Text = "This account has no deposit with this reference. The cluster's events list the recent deposits"
+		explained.Text = noSuchDeposit
 	case remaining == int64(0):
 		explained.Text = "Nothing was reversed, because the whole deposit was already taken back"
 	case exceedsRemainder:
