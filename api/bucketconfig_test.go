@@ -106,6 +106,12 @@ func TestConfigurationRoundTrip(t *testing.T) {
 		}
 	}
 	roundTrip("/a?retention", element("Retention", "<Mode>GOVERNANCE</Mode>", element("RetainUntilDate", time.Now().AddDate(2, 0, 0).Format("2006-01-02")+"T01:02:03.456Z")))
+	for path, tooLong := range map[string]string{
+		"/a?retention": element("Retention", "<Mode>GOVERNANCE</Mode>", element("RetainUntilDate", "2999-01-01T00:00:00Z")),
+		"?object-lock": element("ObjectLockConfiguration", "<ObjectLockEnabled>Enabled</ObjectLockEnabled>", element("Rule/DefaultRetention", "<Mode>GOVERNANCE</Mode><Years>11</Years>")),
+	} {
+		expectPage(t, b.sendS3(http.MethodPut, "/photos"+path, tooLong), http.StatusBadRequest, "3650 days")
+	}
 	roundTrip("/a?legal-hold", element("LegalHold/Status", "OFF"), element("LegalHold/Status", "ON"))
 	roundTrip("?notification", element("NotificationConfiguration/QueueConfiguration", "<Id>a</Id><Queue>arn:minio:sqs::hook:webhook</Queue><Event>s3:ObjectRemoved:*</Event>",
 		element("Filter/S3Key/FilterRule", "<Name>Prefix</Name><Value>in/</Value>")))

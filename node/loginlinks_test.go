@@ -195,7 +195,7 @@ func TestLoginLinkRequestsRevealNoAccount(t *testing.T) {
 				t.Errorf("the responses differ:\n%s\n%s", known, other)
 			}
 		}
-		s.expect("POST /login/email", "email=third@example.org", http.StatusTooManyRequests, "Too many links")
+		s.expect("POST /login/email", "email=third@example.org", http.StatusTooManyRequests, "Too many links were requested: the limit is 4 per hour for each IP address")
 	}
 }
 

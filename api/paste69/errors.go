@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"ringbin/api/paste69/internal/fetch"
 	"ringbin/api/site"
 	"ringbin/api/web"
 	"ringbin/storage"
@@ -37,6 +38,7 @@ var errorTexts = web.Messages{Codes: map[string]string{
 	errcode.ContentBlocked:    "This content is refused",
 	errcode.KeyRequestsClosed: "API key requests are closed on this server. Ask its operator for a key",
 	errcode.MailFailed:        "Failed to send verification email",
+	fetch.CodeFailed:          "Failed to fetch URL",
 	errcode.NoLeader:          textUnavailable,
 	errcode.IncompleteBody:    "Invalid request body",
 	errcode.EndpointNotFound:  "Not found",

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"hash"
 	"io"
 	"net/http"
@@ -128,7 +129,7 @@ func (c *chunkReader) readLine() (string, error) {
 	line, err := c.from.ReadSlice('\n')
 	switch {
 	case errors.Is(err, bufio.ErrBufferFull):
-		return "", malformedChunksError("A line between the chunks of the body is too long")
+		return "", malformedChunksError(fmt.Sprintf("A line between the chunks of the body exceeds the limit of %d bytes", chunkLineMax))
 	case err != nil:
 		return "", truncatedBodyError(err)
 	}
@@ -184,7 +185,7 @@ func (c *chunkReader) readTrailer() error {
 			signed.WriteString(name + ":" + value + "\n")
 		}
 	}
-	return malformedChunksError("The trailer of the body has too many lines")
+	return malformedChunksError(fmt.Sprintf("The trailer of the body must end within %d lines", trailersMax))
 }
 
 // readTrailerLine reads one line of the trailer. Unlike c.line, it allows the body to end without a line break. It
@@ -201,7 +202,7 @@ func (c *chunkReader) readTrailerLine() (string, error) {
 	case errors.Is(err, io.EOF):
 		return string(line), nil
 	case errors.Is(err, bufio.ErrBufferFull):
-		return "", malformedChunksError("A line of the trailer is too long")
+		return "", malformedChunksError(fmt.Sprintf("A line of the trailer exceeds the limit of %d bytes", chunkLineMax))
 	case err != nil:
 		return "", truncatedBodyError(err)
 	}

@@ -38,7 +38,7 @@ func checkQuery(r *http.Request, api string) error {
 	whole := *r.URL
 	whole.RawQuery = escapeStrayCharacters(whole.RawQuery)
 	if _, err := url.ParseQuery(whole.RawQuery); err != nil {
-		return malformedQueryError(op, "The query has too many parameters, so nothing was changed: send only those that the request needs")
+		return malformedQueryError(op, "The query has more than 10000 parameters, so nothing was changed: send only those that the request needs")
 	}
 	r.URL = &whole
 	return nil

@@ -103,7 +103,7 @@ type OpenKey struct {
 
 // Limits of key requests.
 const (
-	pendingMax      = 100_000       // number of requests that may wait for confirmation at the same time
+	PendingLinksMax = 100_000       // number of requests that may wait for confirmation at the same time
 	pendingAheadMax = 7 * dayMillis // how long a request may wait, in milliseconds
 )
 
@@ -156,7 +156,7 @@ func (t *tx) requestKey(_ Header, c RequestKey) none {
 }
 
 // storeKeyRequest stores a request in place of its predecessors, or a tentative one after them. Invitations are
-// limited by the number of accounts instead of pendingMax, so that strangers cannot block them.
+// limited by the number of accounts instead of PendingLinksMax, so that strangers cannot block them.
 func (t *tx) storeKeyRequest(r KeyRequest, tentative bool) {
 	byVisitor := r.Purpose != forInvitation
 	refuseInvalidIf(r.Expires <= t.now.Date || r.Expires > t.now.Date+pendingAheadMax, "expires", "within 7 days")
@@ -170,7 +170,7 @@ func (t *tx) storeKeyRequest(r KeyRequest, tentative bool) {
 
 	_, taken := keyRequests.Get(t, string(r.Token[:]))
 	refuseIf(taken, storage.KindConflict, errcode.IDTaken)
-	refuseIf(byVisitor && t.counts.KeyRequests >= pendingMax, storage.KindRateLimited, errcode.RateLimited)
+	refuseIf(byVisitor && t.counts.KeyRequests >= PendingLinksMax, storage.KindRateLimited, errcode.RateLimited)
 
 	r.Created = t.nowInWholeSeconds()
 	keyRequests.put(t, r)
@@ -179,7 +179,7 @@ func (t *tx) storeKeyRequest(r KeyRequest, tentative bool) {
 // linksInSlot returns the stored links with the address and purpose of r, the oldest first.
 func (t *tx) linksInSlot(r KeyRequest) []KeyRequest {
 	var links []KeyRequest
-	for _, row := range table.Keys(t, r.slot(), table.PrefixEnd(r.slot()), pendingMax) {
+	for _, row := range table.Keys(t, r.slot(), table.PrefixEnd(r.slot()), PendingLinksMax) {
 		token, _ := table.Value(t, row)
 		links = append(links, keyRequests.MustGet(t, string(token)))
 	}

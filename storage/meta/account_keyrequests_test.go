@@ -138,7 +138,7 @@ func TestKeyRequestsRefuse(t *testing.T) {
 	w.must(redeem(1, 1))
 
 	w.poke(func(x *tx) {
-		x.counts.KeyRequests = pendingMax
+		x.counts.KeyRequests = PendingLinksMax
 		x.storeClockAndCounts()
 	})
 	w.refused(none, w.request("carol@example.org", 3), storage.KindRateLimited, "rate_limited")

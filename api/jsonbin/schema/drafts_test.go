@@ -38,7 +38,7 @@ func TestRefusalsHaveLocationAndReason(t *testing.T) {
 		`{"items":[{},{"required":true}],"type":1}`:            "#/items/1/required: must be a list of property names",
 		`{"properties":{"a":"string"}}`:                        "#/properties/a: must be a schema",
 		`{"patternProperties":{"(?=a)":{}}}`:                   "#/patternProperties/(?=a): lookahead",
-		`{"not":{"pattern":".{1,99999}"}}`:                     "#/not/pattern: the patterns are too large",
+		`{"not":{"pattern":".{1,99999}"}}`:                     "#/not/pattern: the patterns are too large: the limit is 262144",
 		`{"enum":[1,1.0]}`:                                     "#/enum: must not have duplicates",
 		`{"maximum":1e9999}`:                                   "#/maximum: an exponent",
 		`{"not":{"$ref":"#/definitions/a"}}`:                   `#/not/$ref: the target "#/definitions/a" does not exist`,

@@ -44,6 +44,8 @@ const (
 	needsURI  = "must be a URI reference, with special characters percent-encoded"
 )
 
+var patternsTooLarge = fmt.Sprintf("the patterns are too large: the limit is %d compiled instructions. Replace high repeat counts with minLength and maxLength", patternsMax)
+
 func surveySchema(root *node, b *budget) *survey {
 	s := &survey{budget: b, draft: draft07, resources: map[string]bool{baseURL: true}, patterns: map[string]measure{}}
 	if named := root.members["$schema"]; named != nil {
@@ -104,7 +106,7 @@ func (s *survey) addPattern(text string, at *node) {
 		s.patterns[text] = m
 	}
 	s.patternSize += m.size
-	s.require(s.patternSize <= patternsMax, at, "the patterns are too large; replace high repeat counts with minLength and maxLength")
+	s.require(s.patternSize <= patternsMax, at, patternsTooLarge)
 }
 
 func (s *survey) measurePattern(text string, at *node) (m measure) {

@@ -78,7 +78,7 @@ func (d *Dashboard) undeleteFile(v *forms.Visit) error {
 	case err != nil:
 		return err
 	case file.Key == "" && end.IsCut:
-		return v.Unchanged(scope.File + " has too many versions to undelete it here. Restore one of them instead")
+		return v.Unchanged(fmt.Sprintf("%s has more than %d versions, which is too many to undelete it here. Restore one of them instead", scope.File, versionsWalkedMax))
 	case file.Key == "":
 		return v.Unchanged(scope.File + " is not deleted, or has no version that could return")
 	}

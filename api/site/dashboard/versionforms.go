@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"fmt"
 	"strings"
 	"time"
 
@@ -33,7 +34,8 @@ func (d *Dashboard) versionFromForm(v *forms.Visit) (version, error) {
 	case err != nil || found.Key != "":
 		return found, err
 	case end.IsCut:
-		return found, &storage.Error{Op: op, Kind: storage.KindTooLarge, Text: scope.File + " has too many versions to find this one. Use an S3 client"}
+		text := fmt.Sprintf("%s has more than %d versions, which is too many to find this one. Use an S3 client", scope.File, versionsWalkedMax)
+		return found, &storage.Error{Op: op, Kind: storage.KindTooLarge, Text: text}
 	}
 	return found, &storage.Error{Op: op, Kind: storage.KindNotFound, Text: "This version of " + scope.File + " no longer exists, so nothing was changed"}
 }

@@ -107,9 +107,7 @@ func (p *Pages) requestLink(w http.ResponseWriter, r *http.Request, _ httprouter
 		if status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable {
 			web.SetRetryAfter(w.Header(), err)
 		}
-		if status == http.StatusTooManyRequests {
-			page.Wrong = "Too many links were requested. Use the newest link in your mailbox, or try again later"
-		}
+		page.Wrong = cmp.Or(explainLinkAllowance(err), page.Wrong)
 	}
 	page.Sent = page.Wrong == ""
 	return p.pages.Show(w, r, site.Page{Site: page.Site, Name: "email", Title: page.Title, Status: status, Body: page})

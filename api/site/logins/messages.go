@@ -1,6 +1,8 @@
 package logins
 
 import (
+	"errors"
+	"fmt"
 	"strings"
 
 	"ringbin/api/site"
@@ -38,9 +40,26 @@ var messages = map[string]string{
 	errcode.MailFailed:       "The email could not be sent. Check the address, and try again later",
 
 	errcode.AccountDisabled: "This account is disabled. Contact the operator",
-	errcode.SessionLimit:    "You have reached the session limit. Log out of another session first",
 	errcode.ScopeMissing:    "To connect PROVIDER, log in with a full-access key, or ask the operator for one",
 	codePlainHTTP:           site.NeedsHTTPS,
+}
+
+// linkAllowances words the limits on requests for links, by the detail "scope" of their refusals.
+var linkAllowances = map[string]string{"email": "per day for each email address", "ip": "per hour for each IP address"}
+
+// explainLinkAllowance returns the message for a visitor who has requested too many links, or "" for other errors.
+func explainLinkAllowance(err error) string {
+	e, ok := errors.AsType[*storage.Error](err)
+	if !ok || e.Code != errcode.RateLimited {
+		return ""
+	}
+
+	scope, _ := e.Details["scope"].(string)
+	period, isAllowance := linkAllowances[scope]
+	if !isAllowance {
+		return ""
+	}
+	return fmt.Sprintf("Too many links were requested: the limit is %v %s. Use the newest link in your mailbox, or try again later", e.Details["limit"], period)
 }
 
 // explainLoginError returns the status and the message for an error of a login.

@@ -133,8 +133,6 @@ var reasons = map[string]string{
 	errcode.OperatorQuota:        "The operator has set this bucket's quota. Ask the operator to change it",
 	errcode.OtherOwner:           "A multipart object cannot be copied to another owner's bucket in one request: use a multipart copy",
 	errcode.PublicBucketACL:      "This ownership control disables ACLs: make the bucket's ACL private first",
-	errcode.RetainUntil:          "The retention date must be in the future, and within the longest lock period that this server allows",
-	errcode.RetentionDays:        "The default retention must be between 1 day and the limit set by s3.lock_days",
 	errcode.SourceChanged:        "The source object was changed during the copy. Try again",
 	errcode.TargetDenied:         "This account may not use the event target. Ask the operator to add the account to it",
 	errcode.TransferRunning:      "The bucket is being transferred to another account. Try again when that is finished",

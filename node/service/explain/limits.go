@@ -32,6 +32,8 @@ var limits = map[string]func(*storage.Error) string{
 	errcode.QuotaExhausted:    withDetail("quota", "The account has used its %v requests of this month. Wait for the next month, or ask the operator for more"),
 	errcode.RateLimited:       rateLimit,
 	errcode.ReportsFull:       withValue(meta.ReportedMax, "The server has reached its limit of %d reported items. Contact the operator"),
+	errcode.RetainUntil:       withDetail("days", "The retain-until date must be in the future, and at most %v days ahead (s3.lock_days)"),
+	errcode.RetentionDays:     withDetail("days", "The default retention must be between 1 and %v days (s3.lock_days)"),
 	errcode.SessionLimit:      withDetail("limit", "This key has reached its limit of %v sessions. Log out of one first"),
 	errcode.TooManyBuckets:    withValue(meta.BucketsMax, "The account has reached its limit of %d buckets. Delete one first"),
 	errcode.TooManyUploads:    withValue(meta.UploadsMax, "The account has reached its limit of %d unfinished uploads. Complete or abort some"),
@@ -74,6 +76,8 @@ func rateLimit(e *storage.Error) string {
 	scope, _ := e.Details["scope"].(string)
 	wait := max(e.RetryAfter.Round(time.Second), time.Second)
 	switch {
+	case e.Op == "meta.RequestKey" || e.Op == "meta.RequestLogin":
+		return fmt.Sprintf("The server has reached its limit of %d unconfirmed key requests and login links. Try again later, or ask the operator", meta.PendingLinksMax)
 	case e.Details["reason"] != nil:
 		return fmt.Sprintf("Too many requests: the limit is %v concurrent requests. Send fewer at a time", e.Details["limit"])
 	case e.Details["limit_per_minute"] != nil:

@@ -120,6 +120,17 @@ func TestPathsRefused(t *testing.T) {
 	}
 }
 
+func TestRefusalNamesTheCostOfRegularExpressions(t *testing.T) {
+	t.Parallel()
+	_, err := found(t, users, `$[?(/`+strings.Repeat(`\pL`, 129)+`/u.test(@))]`)
+	if err == nil || !strings.Contains(err.Error(), "about 128 Unicode classes") {
+		t.Error(err)
+	}
+	if _, err := found(t, users, `$[?(/`+strings.Repeat(`\p{Zl}`, 120)+`/u.test(@))]`); err != nil {
+		t.Error("below the limit:", err)
+	}
+}
+
 func TestNodesAreLimited(t *testing.T) {
 	t.Parallel()
 	many := "[" + strings.TrimSuffix(strings.Repeat("1,", nodesMax), ",") + "]"

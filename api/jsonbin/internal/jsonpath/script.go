@@ -282,7 +282,7 @@ func (c compiler) compileRegexp(literal string) (func() (*pattern.Pattern, error
 	source := pattern.Translate(literal[1:end], flags)
 	c.cost.parsing += source.ParseCost()
 	if c.cost.parsing > parseCostMax {
-		return nil, pathError("the regular expressions are too costly: use fewer Unicode classes")
+		return nil, pathError("the regular expressions are too costly: the limit is about 128 Unicode classes, or 8 wide ranges with the flag i. Use fewer")
 	}
 
 	size, err := source.EstimateSize(patternMax)

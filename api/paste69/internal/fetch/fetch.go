@@ -76,12 +76,21 @@ func New(o Options) *Fetcher {
 	return &Fetcher{o: o, slots: fairshare.New(fetchesMax, fetchesEach)}
 }
 
-// fetchFailedError returns fetch_failed, the error that this package reports for every failure. It copies the text of
-// err instead of wrapping it, so that callers can't find io.EOF or another Kind in the error chain.
+// CodeFailed is the code of the error that this package reports for every failure.
+const CodeFailed = "fetch_failed"
+
+// limitError describes what a URL must be to stay within a limit. It is the only cause that a client learns.
+type limitError string
+
+func (e limitError) Error() string { return "the URL must be " + string(e) }
+
+// fetchFailedError copies the text of err instead of wrapping it, so that callers can't find io.EOF or another Kind in
+// the error chain.
 func fetchFailedError(err error) error {
-	return &storage.Error{
-		Op: "paste69", Kind: storage.KindInvalid, Code: "fetch_failed", Text: "Failed to fetch URL", Err: errors.New(err.Error()),
+	if want, isLimit := errors.AsType[limitError](err); isLimit {
+		return storage.Invalid("paste69", CodeFailed, "url", string(want))
 	}
+	return &storage.Error{Op: "paste69", Kind: storage.KindInvalid, Code: CodeFailed, Err: errors.New(err.Error())}
 }
 
 // File is a fetched file.
@@ -107,7 +116,7 @@ func (f *Fetcher) Get(ctx context.Context, rawURL string, limit int64) (File, er
 		return File{}, fetchFailedError(err)
 	}
 	return File{
-		Body:    &fetchedBody{ReadCloser: resp.Body, left: limit},
+		Body:    &fetchedBody{ReadCloser: resp.Body, limit: limit},
 		Name:    cmp.Or(declaredName(resp.Header), nameInURLs(u, resp.Request.URL)),
 		Charset: fields.Charset(resp.Header.Get("Content-Type")),
 	}, nil
@@ -163,14 +172,14 @@ func lastSegment(u *url.URL) string {
 type fetchedBody struct {
 	io.ReadCloser
 
-	left int64
+	read, limit int64
 }
 
 func (b *fetchedBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
-	b.left -= int64(n)
-	if b.left < 0 {
-		return 0, fetchFailedError(errors.New("too large"))
+	b.read += int64(n)
+	if b.read > b.limit {
+		return 0, fetchFailedError(limitError(fmt.Sprintf("a file of at most %d bytes", b.limit)))
 	}
 	if err != nil && err != io.EOF { //nolint:errorlint // not wrapped at the regular end
 		err = fetchFailedError(err)
@@ -293,7 +302,7 @@ func (f *Fetcher) followRedirects(ctx context.Context, u *url.URL, h *hop) (*htt
 			return nil, fmt.Errorf("answered %d", resp.StatusCode)
 		}
 		if redirects == redirectsMax {
-			return nil, errors.New("too many redirects")
+			return nil, limitError(fmt.Sprintf("a file behind at most %d redirects", redirectsMax))
 		}
 		u, err = u.Parse(next)
 		if err != nil {

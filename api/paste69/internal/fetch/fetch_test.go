@@ -20,6 +20,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"ringbin/api/web"
 	"ringbin/api/web/weburl"
 	"ringbin/storage"
 )
@@ -349,6 +350,28 @@ func TestFetchLimits(t *testing.T) {
 	}
 	if content, _ := got(t, f, "http://e.example/bomb", 16<<20); len(content) != 16<<20 {
 		t.Error("gzip within the limit:", len(content))
+	}
+}
+
+func TestFetchNamesItsLimits(t *testing.T) {
+	t.Parallel()
+	_, f := newWorld(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == "/loop" {
+			http.Redirect(w, r, "/loop", http.StatusFound)
+			return
+		}
+		_, _ = io.WriteString(w, "0123456789")
+	})
+
+	for path, want := range map[string]string{"/": "at most 9 bytes", "/loop": "at most 3 redirects"} {
+		file, err := f.Get(t.Context(), "http://e.example"+path, 9)
+		if err == nil {
+			_, err = io.ReadAll(file.Body)
+			_ = file.Body.Close()
+		}
+		if detail := web.WithDetail("Failed to fetch URL", err); !strings.Contains(detail, want) {
+			t.Errorf("%s: %s", path, detail)
+		}
 	}
 }
 
