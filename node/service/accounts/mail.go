@@ -104,7 +104,7 @@ type delivery struct {
 	began   time.Time
 	life    context.Context // its end closes the connection
 	abort   context.CancelCauseFunc
-	session *smtpSession // nil until the node has logged in
+	session *smtpSession // nil until the node has connected
 	undo    []func()     // releases what the delivery holds
 }
 
@@ -185,15 +185,21 @@ func (d *delivery) finish() error {
 
 // fail logs why the mail was not sent, and records an outage if the server is the cause.
 func (d *delivery) fail(err error, stage mailStage) error {
-	if d.life.Err() != nil { // err only says that the connection is closed
-		err = context.Cause(d.life)
-	}
+	err = d.causeOf(err)
 	d.m.logger.Warn("failed to email a user", "subject", d.letter.Subject, "email", d.letter.To, "err", err)
 
 	if isServerFault(err) {
 		d.m.outage.recordFailure(d.began, d.letter.To, stage)
 	}
 	return mailError(err)
+}
+
+// causeOf returns why the delivery was aborted, if it was, because err then only says that the connection is closed.
+func (d *delivery) causeOf(err error) error {
+	if d.life.Err() != nil {
+		return context.Cause(d.life)
+	}
+	return err
 }
 
 func (d *delivery) close() {

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"ringbin/node/internal/smtptest"
@@ -249,18 +250,67 @@ func TestMailOutageBeginsAndEnds(t *testing.T) {
 			t.Errorf("%+v: %v", c, err)
 		}
 		expect("after the mail", c.isOutage)
-		s.mails.retest(t.Context(), news.To)
+		s.mails.testServer(t.Context())
 		expect("after a test", c.isOutage)
 
 		server.Refuse("", "")
 		s.mails.patience = mailPatience
-		s.mails.retest(t.Context(), news.To)
+		s.mails.testServer(t.Context())
 		expect("after the repair and a test", c.isOutage && c.step == ".")
 		if err := s.mails.send(t.Context(), news); err != nil || len(server.Mails) != 1 {
 			t.Errorf("%+v: %d mails, %v", c, len(server.Mails), err)
 		}
 		expect("after the next mail", false)
 	}
+}
+
+func TestIdleNodeNoticesItsMailServer(t *testing.T) {
+	t.Parallel()
+	server := smtptest.Serve(t, smtptest.Mode{Offers: "PLAIN", Verifies: "PLAIN"})
+	s := &Service{mails: mailerFor(t, server, withLogin)}
+	for _, c := range []struct {
+		step, reply string
+		isOutage    bool
+	}{
+		{"", "", false},
+		{"greeting", "421 4.3.2 not available", true},
+		{"AUTH", "454 4.7.0 too many logins", false}, // a probe does not log in
+		{"greeting", smtptest.Hang, true},
+		{"", "", false},
+	} {
+		server.Refuse(c.step, c.reply)
+		s.mails.patience = mailPatience
+		if c.reply == smtptest.Hang {
+			s.mails.patience = 50 * time.Millisecond
+		}
+
+		s.mails.testServer(t.Context())
+		if s.IsMailFailing() != c.isOutage || len(server.Mails) > 0 {
+			t.Errorf("%+v: failing is %t, after %d mails", c, s.IsMailFailing(), len(server.Mails))
+		}
+	}
+
+	s.mails.outage.recordFailure(time.Now(), news.To, atEnvelope)
+	s.mails.outage.recordPassedTest("")
+	if !s.IsMailFailing() {
+		t.Error("a probe ends the outage that a concurrent mail has found")
+	}
+}
+
+func TestWatcherProbesAnIdleServer(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		down := func(context.Context, string, string) (net.Conn, error) { return nil, errors.New("connection refused") }
+		s := &Service{mails: newMailer(SMTPConfig{Host: "mail.example"}, "", down, slog.New(slog.DiscardHandler))}
+		defer s.Close(t.Context())
+
+		ctx, cancel := context.WithTimeout(t.Context(), probeEvery+time.Second)
+		defer cancel()
+		s.WatchMailServer(ctx)
+		if !s.IsMailFailing() {
+			t.Error("the server is down, and the node has not noticed")
+		}
+	})
 }
 
 func TestServerThatHangsAtTheContent(t *testing.T) {
