@@ -39,6 +39,7 @@ func TestErrorsInWords(t *testing.T) {
 		{fault(storage.KindFull, "insufficient_storage"), 503, "There is not enough free space for the content"},
 		{fault(storage.KindUnavailable, "no_leader"), 503, "The service is temporarily unavailable, please try again later"},
 		{fault(storage.KindUnavailable, "mail_failed"), 503, "Failed to send verification email"},
+		{fault(storage.KindInvalid, "fetch_failed"), 400, "Failed to fetch URL"},
 		{fault(storage.KindUnknown, ""), 503, "The outcome of the request is unknown, please check before trying again"},
 		{badRequestError("x", "Words of a parser", nil), 400, "Words of a parser"},
 	} {
