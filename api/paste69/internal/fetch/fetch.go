@@ -76,8 +76,11 @@ func New(o Options) *Fetcher {
 	return &Fetcher{o: o, slots: fairshare.New(fetchesMax, fetchesEach)}
 }
 
-// CodeFailed is the code of the error that this package reports for every failure.
-const CodeFailed = "fetch_failed"
+// The code and the message of the error that this package reports for every failure.
+const (
+	CodeFailed = "fetch_failed"
+	TextFailed = "Failed to fetch URL"
+)
 
 // limitError describes what a URL must be to stay within a limit. It is the only cause that a client learns.
 type limitError string
@@ -90,7 +93,7 @@ func fetchFailedError(err error) error {
 	if want, isLimit := errors.AsType[limitError](err); isLimit {
 		return storage.Invalid("paste69", CodeFailed, "url", string(want))
 	}
-	return &storage.Error{Op: "paste69", Kind: storage.KindInvalid, Code: CodeFailed, Err: errors.New(err.Error())}
+	return &storage.Error{Op: "paste69", Kind: storage.KindInvalid, Code: CodeFailed, Text: TextFailed, Err: errors.New(err.Error())}
 }
 
 // File is a fetched file.
