@@ -231,14 +231,14 @@ suites: ## runs the installed S3 clients, compares S3 with the program MINIO, im
 	sh testcluster/suites/run.sh '$(MINIO)' '$(S3_TESTS)' '$(SUBJECT)'
 
 BENCH_RUNS ?= 3
-COMPARE    ?= -page docs/reference/performance.md
+COMPARE    ?= -page docs/reference/performance.md,cmd/compare/README.md
 COMPARER   := ./cmd/compare
 
 bench: build ## measures single requests on one node and on three nodes BENCH_RUNS times; needs no other programs
 	$(GO) build -o bin/compare $(COMPARER)
 	bin/compare -runs $(BENCH_RUNS) -systems ringbin-1,ringbin-3 -jobs idle,requests -out bin/bench.json
 
-compare: build ## measures ringbin beside the installed S3 servers and the program BASELINE, and updates docs/reference/performance.md unless COMPARE has other flags, such as -help
+compare: build ## measures ringbin beside the installed S3 servers and the program BASELINE, and updates docs/reference/performance.md and cmd/compare/README.md unless COMPARE has other flags, such as -help
 	$(GO) build -o bin/compare $(COMPARER)
 	sh $(COMPARER)/isolate.sh bin/compare -runs $(BENCH_RUNS) -baseline '$(BASELINE)' $(COMPARE)
 

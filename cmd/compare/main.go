@@ -78,7 +78,7 @@ func parseFlags(args []string, usage io.Writer) (*options, error) {
 	f.StringVar(&o.profiles, "profiles", "", "`directory` for a CPU profile of each ringbin node in each job and run")
 	f.StringVar(&o.out, "out", "bin/compare.json", "`file` for the raw results")
 	f.StringVar(&o.from, "from", "", "`file` with raw results to use instead of measuring")
-	f.StringVar(&o.page, "page", "", "Markdown `file` whose tables and chart to rewrite")
+	f.StringVar(&o.page, "page", "", "comma-separated Markdown `files` whose tables to rewrite; the first has the jobs and the chart")
 
 	if err := f.Parse(args); err != nil {
 		return nil, err
@@ -163,7 +163,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 		return err
 	}
 	if o.page != "" {
-		if err := checkPage(o.page); err != nil {
+		if err := checkPages(o.page); err != nil {
 			return fmt.Errorf("-page: %w", err)
 		}
 	}
@@ -183,11 +183,11 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) error {
 		return nil
 	}
 
-	if err := writePage(o.page, r); err != nil {
+	if err := writePages(o.page, r); err != nil {
 		return err
 	}
 	if omitted := r.omittedSystems(); omitted != nil && len(r.on(hardware{}).Systems) > 0 {
-		_, _ = fmt.Fprintf(stderr, "Note: the tables and the chart of %s now omit %s, but its text may still discuss them. Measure all systems before you commit the page.\n",
+		_, _ = fmt.Fprintf(stderr, "Note: the tables and the chart of %s now omit %s, but the text may still discuss them. Measure all systems before you commit it.\n",
 			o.page, strings.Join(omitted, ", "))
 	}
 	return nil

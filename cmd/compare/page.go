@@ -16,22 +16,64 @@ func beginMarker(part string) string {
 	return "<!-- make compare writes the " + part + " from here -->\n"
 }
 
-// checkPage fails unless the page has all its markers, and both it and its chart can be written.
-func checkPage(file string) error {
-	text, err := os.ReadFile(file)
+// markdownFile is a page with generated parts.
+type markdownFile struct{ file, text string }
+
+// pages share the generated parts. The first has the table of jobs, and the chart lies beside it.
+type pages []markdownFile
+
+// readPages reads a comma-separated list of files.
+func readPages(files string) (pages, error) {
+	var all pages
+	for file := range strings.SplitSeq(files, ",") {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, markdownFile{file: file, text: string(text)})
+	}
+	return all, nil
+}
+
+func (p pages) chartPath() string {
+	return filepath.Join(filepath.Dir(p[0].file), chartFile)
+}
+
+// replace rewrites a part in the page that has it. If none has, the error names the first page.
+func (p pages) replace(part, body string) error {
+	hasPart := func(one markdownFile) bool { return strings.Contains(one.text, beginMarker(part)) }
+	owner := &p[max(slices.IndexFunc(p, hasPart), 0)]
+
+	text, err := replacePart(owner.text, part, body)
+	if err != nil {
+		return fmt.Errorf("%s: %w", owner.file, err)
+	}
+	owner.text = text
+	return nil
+}
+
+// checkPages fails unless the files together have all markers, and they and the chart can be written.
+func checkPages(files string) error {
+	all, err := readPages(files)
 	if err != nil {
 		return err
 	}
 
-	page := string(text)
-	// In the order of the page, a part without an end swallows the next one, which is then missed.
+	// In the order of the pages, a part without an end swallows the next one, which is then missed.
 	for _, part := range append([]string{"setup", "jobs", "requests", "resources"}, simulatedGroups()...) {
-		if page, err = replacePart(page, part, ""); err != nil {
-			return fmt.Errorf("%s: %w", file, err)
+		if err := all.replace(part, ""); err != nil {
+			return err
 		}
 	}
+	if !strings.Contains(all[0].text, chartMarker) {
+		return fmt.Errorf("%s lacks the table of jobs; name the file that has it first", all[0].file)
+	}
 
-	return errors.Join(checkWritable(file), checkWritable(filepath.Join(filepath.Dir(file), chartFile)))
+	errs := []error{checkWritable(all.chartPath())}
+	for _, p := range all {
+		errs = append(errs, checkWritable(p.file))
+	}
+	return errors.Join(errs...)
 }
 
 // omittedSystems returns the names of the systems that a complete page has, but the results lack.
@@ -47,9 +89,9 @@ func (r *results) omittedSystems() []string {
 	return names
 }
 
-// writePage rewrites the generated parts of a Markdown file, and the chart beside it. It omits the baseline, because
+// writePages rewrites the generated parts of the Markdown files, and the chart. It omits the baseline, because
 // the manual describes only the current version.
-func writePage(file string, all *results) error {
+func writePages(files string, all *results) error {
 	r := *all
 	r.Systems = slices.DeleteFunc(slices.Clone(r.Systems), func(s systemResults) bool { return systemNamed(s.Name).isBaseline() })
 	parts, err := r.pageParts()
@@ -57,26 +99,26 @@ func writePage(file string, all *results) error {
 		return err
 	}
 
-	text, err := os.ReadFile(file)
+	written, err := readPages(files)
 	if err != nil {
 		return err
 	}
-	page := string(text)
 	for part, body := range parts {
-		if page, err = replacePart(page, part, body); err != nil {
-			return fmt.Errorf("%s: %w", file, err)
+		if err := written.replace(part, body); err != nil {
+			return err
 		}
 	}
 
-	chart, err := drawChart(page)
+	chart, err := drawChart(written[0].text)
 	if err != nil {
 		return err
 	}
 
-	return errors.Join(
-		os.WriteFile(file, []byte(page), 0o644),
-		os.WriteFile(filepath.Join(filepath.Dir(file), chartFile), []byte(chart), 0o644),
-	)
+	errs := []error{os.WriteFile(written.chartPath(), []byte(chart), 0o644)}
+	for _, p := range written {
+		errs = append(errs, os.WriteFile(p.file, []byte(p.text), 0o644))
+	}
+	return errors.Join(errs...)
 }
 
 // pageParts returns the parts of the page for each kind of hardware that was measured. The others stay as they are.

@@ -29,7 +29,7 @@ func sampleSystem(name, version string, times ...float64) systemResults {
 	return s
 }
 
-// runOnSample runs the command on saved results and a copy of the manual's page. It returns the output and the page.
+// runOnSample runs the command on saved results and copies of both pages. It returns the output and their joined text.
 func runOnSample(t *testing.T, change func(*results)) (output, page string, err error) {
 	t.Helper()
 	r := &results{Sizes: sizes{SmallFiles: 3000, LargeBytes: 1 << 30}, Systems: []systemResults{
@@ -37,23 +37,32 @@ func runOnSample(t *testing.T, change func(*results)) (output, page string, err 
 	}}
 	change(r)
 	dir := t.TempDir()
-	saved, file := filepath.Join(dir, "results.json"), filepath.Join(dir, "page.md")
-	text, err := os.ReadFile(manualDir + "performance.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(file, text, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	saved := filepath.Join(dir, "results.json")
 	if err := r.save(saved); err != nil {
 		t.Fatal(err)
 	}
-	var out strings.Builder
-	runErr := run(t.Context(), []string{"-runs", "3", "-baseline", "", "-from", saved, "-page", file}, &out, &out) // as the Makefile does
-	if text, err = os.ReadFile(file); err != nil {
+
+	originals, err := readPages(manualDir + "performance.md,README.md")
+	if err != nil {
 		t.Fatal(err)
 	}
-	return regexp.MustCompile(`  +`).ReplaceAllString(out.String(), " | "), string(text), runErr
+	var copies []string
+	for _, p := range originals {
+		file := filepath.Join(dir, filepath.Base(p.file))
+		if err := os.WriteFile(file, []byte(p.text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		copies = append(copies, file)
+	}
+	files := strings.Join(copies, ",")
+
+	var out strings.Builder
+	runErr := run(t.Context(), []string{"-runs", "3", "-baseline", "", "-from", saved, "-page", files}, &out, &out) // as the Makefile does
+	written, err := readPages(files)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return regexp.MustCompile(`  +`).ReplaceAllString(out.String(), " | "), written[0].text + written[1].text, runErr
 }
 
 func expectLines(t *testing.T, text string, lines ...string) {
@@ -87,6 +96,9 @@ func TestPageHasMediansWithoutBaseline(t *testing.T) {
 		"| Bytes written per byte stored, 200 KB | 7.00 | 7.00 |",
 		"## Fault injection",
 	)
+	if got, want := strings.Count(page, endMarker), 4+len(simulatedGroups()); got != want {
+		t.Errorf("the pages have %d generated parts, want each of the %d once", got, want)
+	}
 }
 
 // TestRatiosPairTheRuns has a median of the ratios, 0.8, that differs from the ratio of the medians, 0.5.
