@@ -216,8 +216,7 @@ func (u *uploader) put(c *client.Client, f localFile) (stored, error) {
 		return stored{}, u.explainFailure(err, in)
 	}
 
-	nodeURL := c.URL() // before linkExtension, whose request may go to another node
-	s.URL = nodeURL + "/" + in.cid.String() + linkExtension(u.cmd.Context(), c, f.name)
+	s.URL = c.URL() + "/" + in.cid.String() + linkExtension(f.name)
 	if s.CID != in.cid.String() {
 		return stored{}, exitcode.Attach(exitcode.Corrupt, fmt.Errorf("the server stored %s, the file is %s", s.CID, in.cid))
 	}
@@ -440,23 +439,13 @@ func explainTooLarge(e *client.Error, size int64) error {
 
 var plainExtension = regexp.MustCompile(`^\.[A-Za-z0-9]{1,16}$`)
 
-// linkExtension returns the extension for the link to a file. Download tools name the file after the link, so it keeps
-// both parts of ".tar.gz", unless the node is of a version that serves no such links.
-func linkExtension(ctx context.Context, c *client.Client, name string) string {
+// linkExtension returns the extension for the link to a file, with the dot, or "" if nodes would reject it in a URL such
+// as /CID.ext. Nodes derive the Content-Type from it. Download tools name the file after the link, so it keeps both parts
+// of ".tar.gz".
+func linkExtension(name string) string {
 	if both := naming.Extension(name); naming.IsCompressedTar(both) {
-		probe := "/" + storage.SumCID(nil).String() + "." + both
-		resp, err := c.Do(ctx, client.Request{Method: http.MethodHead, Path: probe, Once: true})
-		if err == nil {
-			_ = resp.Body.Close() // it is empty
-			return "." + both
-		}
+		return "." + both
 	}
-	return urlSafeExtension(name)
-}
-
-// urlSafeExtension returns a file name's extension, with the dot, or "" if nodes would reject it in a URL such as
-// /CID.ext. Nodes derive the Content-Type from that extension.
-func urlSafeExtension(name string) string {
 	if ext := filepath.Ext(name); plainExtension.MatchString(ext) {
 		return ext
 	}

@@ -2,7 +2,6 @@ package serve
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -14,7 +13,6 @@ import (
 
 	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/cli"
-	"ringbin/cmd/ringbin/internal/oldnodes"
 	"ringbin/node/service/operations"
 )
 
@@ -42,9 +40,6 @@ content. Later runs of "ringbin dev" start the new nodes too.`,
 		r, err := sendControlRequest(cmd.Context(), dir(), devOrder{Grow: count})
 		if err != nil {
 			return err
-		}
-		if r.Nodes != count {
-			return exitcode.Attach(exitcode.Refused, errors.New("no node was added. "+oldnodes.Advice(`The running "ringbin dev"`)))
 		}
 
 		return cli.PrintResult(cmd, r, func(w io.Writer) {
