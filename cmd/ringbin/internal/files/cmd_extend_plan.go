@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"path"
 	"slices"
 	"time"
 
@@ -97,8 +96,7 @@ func (o *extendOptions) selectUploads(c *client.Client, args []string, before ti
 
 // findOwnUploads returns the account's uploads that one operand names.
 func (o *extendOptions) findOwnUploads(c *client.Client, arg string) ([]metadata, error) {
-	selectsAllByAccident := arg != "" && arg != "." && path.Clean(arg) == "." // such as "./$DIR" with an empty variable
-	if selectsAllByAccident {
+	if selectsAllByAccident(arg) {
 		return nil, exitcode.Usagef("%q would select all your files. If you intend that, give a single dot", arg)
 	}
 

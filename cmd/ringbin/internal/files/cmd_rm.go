@@ -6,7 +6,6 @@ import (
 	"io"
 	"net/http"
 	"net/url"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
@@ -249,11 +248,10 @@ var errForeignPaste = exitcode.Attach(exitcode.Denied, errors.New("the paste doe
 // remove every file, and neither must "old/..".
 func checkRemovable(arg string) error {
 	shown, _ := cutDecryptionKey(arg) // the key of a paste must not be printed
-	selectsAllByAccident := arg != "" && arg != "." && path.Clean(arg) == "."
 	switch {
 	case slices.Contains(strings.Split(arg, "/"), ".."):
 		return exitcode.Usagef(`%q: refusing to remove a path that contains "..": give the name as "ringbin ls" shows it`, shown)
-	case selectsAllByAccident:
+	case selectsAllByAccident(arg):
 		return exitcode.Usagef(`%q: refusing to remove all files. If you intend that, run "ringbin rm -r ."`, arg)
 	}
 	return nil

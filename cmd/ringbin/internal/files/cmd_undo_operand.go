@@ -29,13 +29,12 @@ func undoSelections(what string, nodes []string, period undo.Selection) ([]undo.
 		return all, nil
 	}
 
-	link, key := cutDecryptionKey(what)
-	link = strings.Trim(link, linkPunctuation)
-	if strings.HasPrefix(link, "http://") || strings.HasPrefix(link, "https://") {
-		return linkSelections(link, nodes, period)
+	link, _, err := parseLink(what)
+	if err != nil {
+		return nil, err
 	}
-	if key != "" && !strings.HasPrefix(what, "./") { // looking it up as a name would send the key to the node
-		return nil, exitcode.Usagef("%q: a link begins with https:// or http://, and a file with such a name with ./", link)
+	if link != nil {
+		return linkSelections(link, nodes, period)
 	}
 
 	all := bucketSelections(what, period)
@@ -55,12 +54,12 @@ func undoSelections(what string, nodes []string, period undo.Selection) ([]undo.
 
 // linkSelections returns what a link can stand for. It judges by the link's form, because a node cannot tell where the
 // link to a deleted item has led.
-func linkSelections(link string, nodes []string, period undo.Selection) ([]undo.Selection, error) {
-	u, err := url.Parse(link)
-	if err != nil || u.Host == "" {
-		return nil, exitcode.Usagef("%q is not a valid URL", link)
+func linkSelections(link *url.URL, nodes []string, period undo.Selection) ([]undo.Selection, error) {
+	_, escaped, isOnNode := splitLink(link, nodes)
+	route, err := url.PathUnescape(escaped)
+	if err != nil {
+		return nil, err
 	}
-	route, isOnNode := routeOnNode(u, nodes)
 	if strings.Trim(route, "/") == "" {
 		return nil, exitcode.Usagef("%q has no path: for a bucket, give its name", link)
 	}
@@ -69,15 +68,15 @@ func linkSelections(link string, nodes []string, period undo.Selection) ([]undo.
 	}
 
 	if m := bucketPage.FindStringSubmatch(route); m != nil {
-		query := u.Query()
+		query := link.Query()
 		name := cmp.Or(query.Get("key"), query.Get("file"), query.Get("folder"))
 		return bucketSelections(m[1]+"/"+name, period), nil
 	}
 
-	all := itemsAt(web.TrimPunctuation(route), u.Query(), isOnNode, period)
+	all := itemsAt(web.TrimPunctuation(route), link.Query(), isOnNode, period)
 	all = append(all, bucketSelections(strings.TrimPrefix(route, "/"), period)...)
 	if !isOnNode {
-		for _, bucket := range bucketsInHost(u.Hostname()) {
+		for _, bucket := range bucketsInHost(link.Hostname()) {
 			all = append(all, bucketSelections(bucket+route, period)...)
 		}
 	}
@@ -85,20 +84,6 @@ func linkSelections(link string, nodes []string, period undo.Selection) ([]undo.
 		return nil, exitcode.Usagef("%q does not point to a file, an object, a paste or a bin", link)
 	}
 	return all, nil
-}
-
-// routeOnNode returns the path of a link, without the path of the node's URL if it is below one of them.
-func routeOnNode(link *url.URL, nodes []string) (route string, isOnNode bool) {
-	whole := link.Scheme + "://" + link.Host + link.Path
-	route = link.Path
-	for _, node := range nodes {
-		rest, isBelow := strings.CutPrefix(whole, strings.TrimRight(node, "/")+"/")
-		if isBelow && len(rest) < len(route) {
-			route = "/" + rest
-			isOnNode = true
-		}
-	}
-	return route, isOnNode
 }
 
 // bucketPage matches the dashboard's pages of a bucket, whose query names a file or a folder.

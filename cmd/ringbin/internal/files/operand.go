@@ -76,9 +76,11 @@ func (s fileScope) omits(m metadata) bool {
 }
 
 func resolveOperandAmong(o *cli.ClientOptions, arg string, scope fileScope) (operand, error) {
-	link, key := cutDecryptionKey(arg)
-	link = strings.Trim(link, linkPunctuation)
-	if strings.HasPrefix(link, "http://") || strings.HasPrefix(link, "https://") {
+	link, key, err := parseLink(arg)
+	if err != nil {
+		return operand{}, err
+	}
+	if link != nil {
 		return resolveURL(o, link, key)
 	}
 
@@ -92,11 +94,6 @@ func resolveOperandAmong(o *cli.ClientOptions, arg string, scope fileScope) (ope
 		return operand{download: newCIDDownload(cid), client: c}, nil
 	}
 
-	// Refuse the URL of an encrypted paste that lacks its scheme. It would be looked up as a file name,
-	// which would send the decryption key after the # to the node.
-	if key != "" && !strings.HasPrefix(arg, "./") {
-		return operand{}, exitcode.Usagef("%q: a link begins with https:// or http://, and a file with such a name with ./", link)
-	}
 	if c.Key == "" {
 		return operand{}, explainS3Address(arg, exitcode.Usagef("%q is neither a CID nor a link that begins with http, and %w", arg, errNameNeedsKey))
 	}
@@ -133,30 +130,56 @@ func cutDecryptionKey(arg string) (link, key string) {
 	return arg[:at[0]], key
 }
 
+// parseLink returns the URL in an argument and its decryption key, or nil if the argument is no link.
+func parseLink(arg string) (link *url.URL, key string, err error) {
+	text, key := cutDecryptionKey(arg)
+	text = strings.Trim(text, linkPunctuation)
+	if strings.HasPrefix(text, "http://") || strings.HasPrefix(text, "https://") {
+		link, err = url.Parse(text)
+		if err != nil || link.Host == "" {
+			return nil, "", exitcode.Usagef("%q is not a valid URL", text)
+		}
+		return link, key, nil
+	}
+
+	// Refuse the URL of an encrypted paste that lacks its scheme. It would be looked up as a file name,
+	// which would send the decryption key after the # to the node.
+	if key != "" && !strings.HasPrefix(arg, "./") {
+		return nil, "", exitcode.Usagef("%q: a link begins with https:// or http://, and a file with such a name with ./", text)
+	}
+	return nil, "", nil
+}
+
+// splitLink divides a link into the longest of the nodes' URLs that it is below, and the escaped path that follows.
+// If it is below none of them, base is the link's origin.
+func splitLink(link *url.URL, nodes []string) (base, route string, isOnNode bool) {
+	base = link.Scheme + "://" + link.Host
+	route = link.EscapedPath()
+	whole := base + route
+	for _, node := range nodes {
+		node = strings.TrimRight(node, "/")
+		rest, isBelow := strings.CutPrefix(whole, node+"/")
+		if isBelow && len(node) >= len(base) {
+			base = node
+			route = "/" + rest
+			isOnNode = true
+		}
+	}
+	return base, route, isOnNode
+}
+
+// selectsAllByAccident reports whether an argument only shrinks to a dot, such as "./$DIR" with an empty variable.
+func selectsAllByAccident(arg string) bool { return arg != "" && arg != "." && path.Clean(arg) == "." }
+
 // noteEndpoint matches the paths at which PasteWizard's API returns a note. A request would burn the note, and the
 // response would then be dropped because it has no CID.
 var noteEndpoint = regexp.MustCompile(`/api/v1/(raw|paste)\.php$`)
 
 // resolveURL resolves an argument that is a URL. The result has a client for the host in that URL, which fails
 // over to the other configured nodes if that host is one of them.
-func resolveURL(o *cli.ClientOptions, link, key string) (operand, error) {
-	u, err := url.Parse(link)
-	if err != nil || u.Host == "" {
-		return operand{}, exitcode.Usagef("%q is not a valid URL", link)
-	}
-
-	origin := u.Scheme + "://" + u.Host
-	t := operand{download: download{path: u.EscapedPath(), key: key}, link: u}
-	at := origin
-	for _, node := range o.URLs {
-		node = strings.TrimRight(node, "/")
-		rest, below := strings.CutPrefix(origin+u.EscapedPath(), node+"/")
-		if below && len(node) >= len(at) {
-			t.path = "/" + rest
-			t.known = true
-			at = node
-		}
-	}
+func resolveURL(o *cli.ClientOptions, u *url.URL, key string) (t operand, err error) {
+	at, route, known := splitLink(u, o.URLs)
+	t = operand{download: download{path: route, key: key}, link: u, known: known}
 
 	if u.Path, err = url.PathUnescape(t.path); err != nil {
 		return t, err
