@@ -11,6 +11,7 @@ import (
 
 	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/cli"
+	"ringbin/node/pathcheck"
 	"ringbin/storage"
 )
 
@@ -28,7 +29,7 @@ func processTable(mount, commandLine, environment string) fstest.MapFS {
 }
 
 func TestImageOpensItsPortOnlyOnRequest(t *testing.T) {
-	t.Setenv(cli.ImageVolumeVariable, t.TempDir())
+	t.Setenv(pathcheck.ImageVolumeVariable, t.TempDir())
 	config := filepath.Join(t.TempDir(), "ringbin.toml")
 	if err := os.WriteFile(config, []byte(`http = "127.0.0.1:9000"`), 0o600); err != nil {
 		t.Fatal(err)
@@ -65,7 +66,7 @@ func TestImageOpensItsPortOnlyOnRequest(t *testing.T) {
 }
 
 func TestImageIgnoresOtherProcesses(t *testing.T) {
-	t.Setenv(cli.ImageVolumeVariable, t.TempDir())
+	t.Setenv(pathcheck.ImageVolumeVariable, t.TempDir())
 	for commandLine, mount := range map[string]string{
 		"ringbin serve": "200", "other serve": "100", "ringbin": "100", "ringbin --version": "100", "ringbin --help": "100",
 		"ringbin -q standby follow": "100", "ringbin --output json cluster status": "100",
@@ -77,7 +78,7 @@ func TestImageIgnoresOtherProcesses(t *testing.T) {
 }
 
 func TestImageSecretGoesOnlyToItsNode(t *testing.T) {
-	t.Setenv(cli.ImageVolumeVariable, t.TempDir())
+	t.Setenv(pathcheck.ImageVolumeVariable, t.TempDir())
 	for _, tt := range []struct {
 		args, urls string
 		want       bool
@@ -104,7 +105,7 @@ func TestImageSecretGoesOnlyToItsNode(t *testing.T) {
 }
 
 func TestImageHealthCheck(t *testing.T) {
-	t.Setenv(cli.ImageVolumeVariable, t.TempDir())
+	t.Setenv(pathcheck.ImageVolumeVariable, t.TempDir())
 	for _, tt := range []struct {
 		args    string
 		status  int
@@ -125,7 +126,7 @@ func TestImageHealthCheck(t *testing.T) {
 }
 
 func TestImageExplainsHowToBeRoot(t *testing.T) {
-	t.Setenv(cli.ImageVolumeVariable, t.TempDir())
+	t.Setenv(pathcheck.ImageVolumeVariable, t.TempDir())
 	add := parsed(t, "drive", "add")
 
 	for kind, needsRoot := range map[storage.Kind]bool{storage.KindForbidden: true, storage.KindInvalid: false} {

@@ -3,7 +3,7 @@ package main
 import (
 	"time"
 
-	"ringbin/cmd/ringbin/internal/files"
+	"ringbin/api/client"
 	"ringbin/node/backup"
 	"ringbin/node/health"
 	"ringbin/storage"
@@ -58,6 +58,6 @@ type (
 const (
 	daysPerMonth        = 30                // the unit of an upload's retention
 	serialTransferBytes = 1 << 20           // a file of this size exceeds the first window, and so is transferred alone
-	continueBytes       = files.ExpectFrom  // an upload of this size waits for "100 Continue"
-	namesInPlan         = files.ItemsInPlan // the question of undo shows this many names for each verb
+	continueBytes       = client.ExpectFrom // an upload of this size waits for "100 Continue"
+	namesInPlan         = 20                // the question of undo shows this many names for each verb
 )

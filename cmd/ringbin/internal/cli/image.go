@@ -19,14 +19,12 @@ import (
 	"ringbin/storage/errcode"
 )
 
-// ImageVolumeVariable is set by the Dockerfile, to the path of the volume. The image cannot use the variables of the
-// options for its defaults, because they would override a mounted configuration file.
-const ImageVolumeVariable = pathcheck.ImageVolumeVariable
-
 // ImageHTTP is the address that a published port can reach.
 const ImageHTTP = "0.0.0.0:8080"
 
-func imageVolume() string { return os.Getenv(ImageVolumeVariable) }
+// imageVolume returns the path of the volume, which the Dockerfile sets. The image cannot use the variables of the
+// options for its defaults, because they would override a mounted configuration file.
+func imageVolume() string { return os.Getenv(pathcheck.ImageVolumeVariable) }
 
 // InImage reports whether the program runs in a container of ringbin's image.
 func InImage() bool { return imageVolume() != "" }

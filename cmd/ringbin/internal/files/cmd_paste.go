@@ -213,7 +213,7 @@ func (p *newPaste) send(c *client.Client, in *input) (pasted, error) {
 		Path:   "/p?" + pasteQuery(p.name, p.expires, p.private),
 		Header: map[string]string{"Accept": "text/plain", "Content-Type": "application/octet-stream"},
 	}
-	if in.cid.Size() >= ExpectFrom {
+	if in.cid.Size() >= client.ExpectFrom {
 		r.Header["Expect"] = "100-continue"
 	}
 

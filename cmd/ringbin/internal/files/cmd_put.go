@@ -175,9 +175,6 @@ func roundUpToMonths(cmd *cobra.Command, days int) int {
 	return rounded
 }
 
-// ExpectFrom is the smallest size at which an upload waits for "100 Continue".
-const ExpectFrom = client.ExpectFrom
-
 // uploader uploads the files of one command.
 type uploader struct {
 	cmd       *cobra.Command

@@ -32,7 +32,7 @@ type undoOutcome struct {
 
 // Limits of the names that a question shows. A dry run and the result have all of them.
 const (
-	ItemsInPlan   = 20 // of each verb and remark
+	itemsInPlan   = 20 // of each verb and remark
 	skippedInPlan = 10
 )
 
@@ -65,7 +65,7 @@ func (u *undoOutcome) add(q undo.Selection, step undo.Step) {
 
 func (u *undoOutcome) printPlan(w io.Writer) {
 	cli.PrintFields(w, append([][2]string{{"undo in", strings.Join(u.Places, ", ")}}, u.fields()...))
-	u.printItems(w, ItemsInPlan)
+	u.printItems(w, itemsInPlan)
 	printSkipped(w, u.Skipped[:min(len(u.Skipped), skippedInPlan)])
 }
 
