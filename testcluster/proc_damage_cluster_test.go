@@ -227,6 +227,13 @@ func TestTwoDamagedLogsKeepTheLastWrites(t *testing.T) {
 	if status, out := tool(0, "cluster", "rejoin", "--yes"); status == 0 || !strings.Contains(out, "only 1 of the other members") {
 		t.Fatalf("rejoin: status %d: %s", status, out)
 	}
+	config := filepath.Join(t.TempDir(), "ringbin.toml")
+	if err := os.WriteFile(config, []byte("force = true\n"), 0o600); err != nil { // as for another command
+		t.Fatal(err)
+	}
+	if status, out := tool(0, "cluster", "rejoin", "--yes", "--config", config); status == 0 || !strings.Contains(out, "only 1 of the other members") {
+		t.Fatalf("rejoin with force in a file: status %d: %s", status, out)
+	}
 	p.Stop(2)
 
 	lastIndex := func(i int) uint64 {

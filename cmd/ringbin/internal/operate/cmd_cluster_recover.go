@@ -150,7 +150,7 @@ reuse a removed node whose disks are still intact.`,
 	var yes, force bool
 	addDataDirFlag(cmd, &dir)
 	cmd.Flags().BoolVar(&yes, "yes", false, "confirm that the node should be reset")
-	cmd.Flags().BoolVar(&force, "force", false, "reset a damaged node even if other members do not respond")
+	cli.AddDecisionFlag(cmd, &force, "force", "reset a damaged node even if other members do not respond")
 
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if !yes {
