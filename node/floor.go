@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"maps"
 	"slices"
 
 	"ringbin/node/datadir"
@@ -20,10 +19,7 @@ func (n *Node) refuseOlderNodes(ctx context.Context) error {
 		return nil
 	}
 
-	for _, ignored := range append(id.Removed, id.Node) {
-		delete(id.Peers, ignored)
-	}
-	addrs := slices.AppendSeq(slices.Clone(n.cfg.Join), maps.Values(id.Peers))
+	addrs := slices.Concat(n.cfg.Join, id.OtherMembers())
 	if len(addrs) == 0 {
 		return nil
 	}
