@@ -74,8 +74,8 @@ func TestSpaceWithDrives(t *testing.T) {
 		"the last is leaving": {5 * gib, drives{{State: storage.DriveRemoving, TotalBytes: 100 * gib}}, 10, true, false, false},
 		"not claimed yet":     {5 * gib, drives{{State: storage.DriveWaiting, TotalBytes: 100 * gib}}, 100, true, false, false},
 	} {
-		st := peer.Status{FreeBytes: c.dataFree, TotalBytes: 10 * gib, Drives: c.drives}
-		total, takes, low, filling := st.ContentSpace(gib).Total/gib, HasSpaceForContent(st, gib), IsDiskLow(st, gib), IsDiskFilling(st, gib)
+		st := peer.Status{FreeBytes: c.dataFree, TotalBytes: 10 * gib, FloorBytes: gib, Drives: c.drives}
+		total, takes, low, filling := st.ContentSpace(gib).Total/gib, HasSpaceForContent(st, gib), IsDiskLow(st), IsDiskFilling(st)
 		if total != c.totalGiB || takes != c.takes || low != c.low || filling != c.filling {
 			t.Errorf("%s: %d GiB, takes content %t, low %t, filling %t", name, total, takes, low, filling)
 		}

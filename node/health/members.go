@@ -124,16 +124,16 @@ func HasSpaceForContent(st peer.Status, floor int64) bool {
 	return !st.BallastOut && !drivesFull(st) && (floor == 0 || st.TotalBytes == 0 || st.FreeBytes >= floor)
 }
 
-// IsDiskLow reports whether a node has less than `floor` bytes of free space for its data directory, or only full
+// IsDiskLow reports whether a node has less than its minimum free space for its data directory, or only full
 // drives.
-func IsDiskLow(st peer.Status, floor int64) bool {
-	return isDataDirLow(st, floor) || drivesFull(st)
+func IsDiskLow(st peer.Status) bool {
+	return isDataDirLow(st, st.FloorBytes) || drivesFull(st)
 }
 
-// IsDiskFilling reports whether a node's free space is below twice `floor` bytes, but not yet below `floor`.
+// IsDiskFilling reports whether a node's free space is below twice its minimum, but not yet below the minimum.
 // The same rule applies to the sum over its drives.
-func IsDiskFilling(st peer.Status, floor int64) bool {
-	return (IsDiskLow(st, 2*floor) || areDrivesNearlyFull(st)) && !IsDiskLow(st, floor)
+func IsDiskFilling(st peer.Status) bool {
+	return (isDataDirLow(st, 2*st.FloorBytes) || areDrivesNearlyFull(st)) && !IsDiskLow(st)
 }
 
 // AppendMemberNames appends the names of the affected members to the text of a health reason. It names at

@@ -34,20 +34,20 @@ func (v Volume) String() string {
 // lackOfSpace marks the volumes of a member that a reason is about.
 type lackOfSpace struct{ dataDir, drives bool }
 
-// spaceChecks have the reasons about space. floor is the minimum free space of the member's data directory.
-var spaceChecks = map[string]func(st peer.Status, floor int64) lackOfSpace{
-	CodeDisk: func(st peer.Status, floor int64) lackOfSpace {
-		return lackOfSpace{isDataDirLow(st, floor), drivesFull(st)}
+// spaceChecks have the reasons about space.
+var spaceChecks = map[string]func(st peer.Status) lackOfSpace{
+	CodeDisk: func(st peer.Status) lackOfSpace {
+		return lackOfSpace{isDataDirLow(st, st.FloorBytes), drivesFull(st)}
 	},
-	CodeDiskSoon: func(st peer.Status, floor int64) lackOfSpace {
-		if IsDiskLow(st, floor) {
+	CodeDiskSoon: func(st peer.Status) lackOfSpace {
+		if IsDiskLow(st) {
 			return lackOfSpace{}
 		}
-		return lackOfSpace{isDataDirLow(st, 2*floor), areDrivesNearlyFull(st)}
+		return lackOfSpace{isDataDirLow(st, 2*st.FloorBytes), areDrivesNearlyFull(st)}
 	},
-	CodeBallast: func(st peer.Status, _ int64) lackOfSpace { return lackOfSpace{dataDir: st.BallastOut} },
-	CodeNoRoom: func(st peer.Status, floor int64) lackOfSpace {
-		return lackOfSpace{st.BallastOut || isDataDirLow(st, FloorAfterFull(floor)), drivesFull(st)}
+	CodeBallast: func(st peer.Status) lackOfSpace { return lackOfSpace{dataDir: st.BallastOut} },
+	CodeNoRoom: func(st peer.Status) lackOfSpace {
+		return lackOfSpace{st.BallastOut || isDataDirLow(st, FloorAfterFull(st.FloorBytes)), drivesFull(st)}
 	},
 }
 
@@ -65,7 +65,7 @@ func isDataDirLow(st peer.Status, floor int64) bool {
 func IsShortOfSpace(st peer.Status) bool {
 	space := st.ContentSpace(st.FloorBytes)
 	isCrowded := space.Total > 0 && st.Leftovers.Bytes > space.Free-space.Floor
-	return isCrowded || st.BallastOut || IsDiskLow(st, st.FloorBytes) || IsDiskFilling(st, st.FloorBytes)
+	return isCrowded || st.BallastOut || IsDiskLow(st) || IsDiskFilling(st)
 }
 
 // NameVolumes adds the affected volumes to the reasons about space, and their figures to the texts.
@@ -80,13 +80,12 @@ func NameVolumes(reasons []Reason, statuses map[storage.NodeID]peer.Status) {
 			continue
 		}
 		for _, st := range members {
-			floor := st.FloorBytes
-			lack := check(st, floor)
+			lack := check(st)
 			switch {
 			case lack.dataDir && st.UsesDrives():
-				addVolume(r, Volume{name(st), volumeDataDir}, st.FreeBytes, floor)
+				addVolume(r, Volume{name(st), volumeDataDir}, st.FreeBytes, st.FloorBytes)
 			case lack.dataDir:
-				addVolume(r, Volume{name(st), volumeOnly}, st.FreeBytes, floor)
+				addVolume(r, Volume{name(st), volumeOnly}, st.FreeBytes, st.FloorBytes)
 			}
 			if lack.drives {
 				free, floor := sumDriveSpace(st)

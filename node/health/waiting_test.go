@@ -44,7 +44,7 @@ func TestWaiting(t *testing.T) {
 func TestDiskFilling(t *testing.T) {
 	t.Parallel()
 	for free, want := range map[int64]bool{9: false, 10: true, 19: true, 20: false} {
-		if got := IsDiskFilling(peer.Status{FreeBytes: free, TotalBytes: 200}, 10); got != want {
+		if got := IsDiskFilling(peer.Status{FreeBytes: free, TotalBytes: 200, FloorBytes: 10}); got != want {
 			t.Errorf("%d free bytes with a floor of 10: %t", free, got)
 		}
 	}

@@ -167,12 +167,12 @@ func (mon *Monitor) selfReportedReasons(statuses map[storage.NodeID]peer.Status,
 		},
 		{
 			health.CodeDisk,
-			func(st peer.Status) int64 { return oneIf(health.IsDiskLow(st, st.FloorBytes)) },
+			func(st peer.Status) int64 { return oneIf(health.IsDiskLow(st)) },
 			"nodes below their minimum free space reject uploads",
 		},
 		{
 			health.CodeDiskSoon,
-			func(st peer.Status) int64 { return oneIf(health.IsDiskFilling(st, st.FloorBytes)) },
+			func(st peer.Status) int64 { return oneIf(health.IsDiskFilling(st)) },
 			"nodes with less than twice their minimum free space",
 		},
 		{

@@ -49,7 +49,7 @@ func usableCapacity(members []MemberStatus, coding health.Coding, movesMedium bo
 		}
 
 		scale := func(bytes int64) int64 { return int64(float64(bytes) * storage.Partitions / load) }
-		room, dataDirFirst := roomForContent(st, movesMedium, st.FloorBytes)
+		room, dataDirFirst := roomForContent(st, movesMedium)
 		usable := scale(max(st.BlobBytes+room, 0))
 		if least == nil || usable < least.UsableBytes {
 			least = &CapacityStatus{UsableBytes: usable, FreeBytes: scale(max(room, 0)), LimitedBy: m.Name, DataDirFirst: dataDirFirst}
@@ -67,8 +67,8 @@ const (
 
 // roomForContent returns how many more bytes of blobs a member takes, and whether its data directory fills before its
 // drives. It assumes that future content has the same sizes as the present one.
-func roomForContent(st peer.Status, movesMedium bool, floor int64) (room int64, dataDirFirst bool) {
-	space := st.ContentSpace(floor)
+func roomForContent(st peer.Status, movesMedium bool) (room int64, dataDirFirst bool) {
+	space := st.ContentSpace(st.FloorBytes)
 	room = space.Free - space.Floor
 	if st.BallastOut {
 		return 0, st.UsesDrives()
@@ -77,7 +77,7 @@ func roomForContent(st peer.Status, movesMedium bool, floor int64) (room int64, 
 		return room, false
 	}
 
-	dataRoom := st.FreeBytes - floor
+	dataRoom := st.FreeBytes - st.FloorBytes
 	if dataRoom < blob.MediumBacklogBytes { // uploads pass through the data directory
 		return min(room, max(dataRoom, 0)), dataRoom < room
 	}

@@ -28,7 +28,8 @@ func TestRoomForContent(t *testing.T) {
 		"photos that stay":    {st: peer.Status{Drives: drive, FreeBytes: 12 * gib, BlobBytes: 5 * gib, SmallBytes: 5 * gib, MediumBytes: 5 * gib}, want: 10 * gib, dataDirFirst: true},
 		"photos that move on": {st: peer.Status{Drives: drive, FreeBytes: 12 * gib, BlobBytes: 5 * gib, SmallBytes: 5 * gib, MediumBytes: 5 * gib}, movesMedium: true, want: 995 * gib},
 	} {
-		if room, first := roomForContent(c.st, c.movesMedium, floor); room != c.want || first != c.dataDirFirst {
+		c.st.FloorBytes = floor
+		if room, first := roomForContent(c.st, c.movesMedium); room != c.want || first != c.dataDirFirst {
 			t.Errorf("%s: %d GiB, data directory first: %t", name, room/gib, first)
 		}
 	}
