@@ -99,7 +99,8 @@ func (mon *Monitor) collectHealthReasons(
 			"new features are disabled until these are upgraded: "+strings.Join(behind, ", "))
 	}
 
-	add(health.CodeNoRoom, oneIf(mon.noFreeSpace.Load()), "too few nodes have free space for content: uploads that need the full volumes are rejected")
+	add(health.CodeNoRoom, oneIf(mon.noFreeSpace.Load()),
+		"too few nodes have enough free space for content: uploads are rejected while a volume that they need is below its minimum")
 	if mon.floor.IsOpen() { // until then, the settings may be missing, and no request can change them
 		missing, text := health.CountMissingLimits(mon.view.FSM.Settings(), statuses)
 		add(health.CodeUnlimited, missing, text)
