@@ -3725,6 +3725,7 @@ components:
         blobs: {type: integer, format: int64, minimum: 1}
         bytes: {type: integer, format: int64, minimum: 1}
         kept_until: {type: string, format: date-time, description: "When their grace period is over. If absent, the member erases each as soon as all owners confirm their copies"}
+        weak_ring: {type: boolean, description: "Some stay until kept_until even if the member is short of space, because their content has less redundancy than the settings require"}
     Cluster:
       type: object
       required: [cluster_id, node, leader, term, applied_index, ring_version, next_ring_version, r, w, level, newest_level, behind, move, nodes]

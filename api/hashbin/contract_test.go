@@ -27,7 +27,7 @@ func TestDocument(t *testing.T) {
 		"BucketDetails.shared", "BucketDetails.role", "BucketDetails.owner_email", "BucketDetails.people", "BucketDetails.transfer", "Group.accounts", "Group.buckets",
 		"Shown.unchanged", "Shown.content_gone",
 		"BucketDetails.owner_being_deleted", "Person.account_id", "Person.name", "Person.disabled", "Person.group_size", "Person.group_accounts",
-		"Member.no_content", "Member.leftovers", "Leftovers.kept_until", "Move.pending", "Cluster.zones", "Cluster.capacity", "Cluster.stored",
+		"Member.no_content", "Member.leftovers", "Leftovers.kept_until", "Leftovers.weak_ring", "Move.pending", "Cluster.zones", "Cluster.capacity", "Cluster.stored",
 		"Location.object", "Location.stale", "LocatedContent.part", "LocatedContent.partition", "LocatedCopy.zone", "LocatedCopy.shard", "LocatedCopy.offline_drives",
 		"LocatedObject.version", "LocatedObject.parts", "LocatedObject.encrypted", "LocatedObject.delete_marker", "LocatedObject.taken_down",
 		"Cluster.coding", "Coding.margin", "Coding.any_lost", "Coding.obstacle", "Coding.drives_tested", "Move.obstacle", "Held.accepted",

@@ -341,6 +341,7 @@ type Leftovers struct {
 	Blobs      int64 `cbor:"1,keyasint,omitempty"`
 	Bytes      int64 `cbor:"2,keyasint,omitempty"`
 	WaitMillis int64 `cbor:"3,keyasint,omitempty"` // until the last of their grace periods is over
+	WeakRing   bool  `cbor:"4,keyasint,omitempty"` // they wait even if the node is short of space
 }
 
 // optional is a result that may be missing.

@@ -48,3 +48,14 @@ func TestFullDiskNamesItsLeftovers(t *testing.T) {
 		t.Errorf("%q does not end with %q", reasons[0].Text, want)
 	}
 }
+
+func TestFullDiskNamesTheLeftoversThatAWeakRingKeeps(t *testing.T) {
+	t.Parallel()
+	reasons := []Reason{{Code: CodeDisk}}
+	NameVolumes(reasons, map[storage.NodeID]peer.Status{
+		"a": {Name: "a", TotalBytes: 1000, FloorBytes: 100, Leftovers: peer.Leftovers{Blobs: 1, Bytes: 2048, WaitMillis: 1, WeakRing: true}},
+	})
+	if want := "it keeps up to 2.0 KiB of leftovers for their grace period"; !strings.Contains(reasons[0].Text, want) {
+		t.Errorf("%q lacks %q", reasons[0].Text, want)
+	}
+}

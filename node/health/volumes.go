@@ -59,9 +59,9 @@ func isDataDirLow(st peer.Status, floor int64) bool {
 	return floor > 0 && st.TotalBytes > 0 && st.FreeBytes < floor
 }
 
-// IsShortOfSpace reports whether a member erases its leftovers without waiting for the grace period. It does so if a
-// reason about space names it, or if they take more space than it has left for uploads, which may be too little for
-// a large one.
+// IsShortOfSpace reports whether a member erases its leftovers without waiting for the grace period, unless the ring is
+// weak. It does so if a reason about space names it, or if they take more space than it has left for uploads, which may
+// be too little for a large one.
 func IsShortOfSpace(st peer.Status) bool {
 	space := st.ContentSpace(st.FloorBytes)
 	isCrowded := space.Total > 0 && st.Leftovers.Bytes > space.Free-space.Floor
@@ -94,13 +94,21 @@ func NameVolumes(reasons []Reason, statuses map[storage.NodeID]peer.Status) {
 
 			isNamed := lack != lackOfSpace{} && len(r.Volumes) <= namedMax
 			if isNamed && st.Leftovers.Blobs > 0 {
-				r.Text += fmt.Sprintf("; it erases %s of leftovers as soon as all owners confirm their copies", formatBytes(st.Leftovers.Bytes))
+				r.Text += "; " + describeLeftovers(st.Leftovers)
 			}
 			if isNamed && lack.dataDir && st.CompactionNeeds > 0 {
 				r.Text += fmt.Sprintf("; its erased small blobs keep their space until %s are free for a compaction", formatBytes(st.CompactionNeeds))
 			}
 		}
 	}
+}
+
+// describeLeftovers says when a member that is short of space erases its leftovers.
+func describeLeftovers(left peer.Leftovers) string {
+	if left.WeakRing {
+		return fmt.Sprintf("it keeps up to %s of leftovers for their grace period, because their content has less redundancy than the settings require", formatBytes(left.Bytes))
+	}
+	return fmt.Sprintf("it erases %s of leftovers as soon as all owners confirm their copies", formatBytes(left.Bytes))
 }
 
 func addVolume(r *Reason, v Volume, free, floor int64) {

@@ -103,6 +103,7 @@ type Leftovers struct {
 	Blobs, Bytes int64
 	Since        int64 // the running time at which the last of their grace periods began
 	Hurried      bool  // they do not wait for that, even if the node is no longer short of space
+	Vulnerable   bool  // some wait for it in any case; see [storage.Standing]
 }
 
 // add counts a copy if it is a leftover that is to go.
@@ -113,6 +114,7 @@ func (l *Leftovers) add(held storage.BlobInfo, s storage.Standing) {
 	l.Blobs++
 	l.Bytes += held.CID.Size()
 	l.Since = max(l.Since, s.Changed, held.Time)
+	l.Vulnerable = l.Vulnerable || s.Vulnerable
 }
 
 // leftoverTally is what one collection has found, including what it has erased.

@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -18,6 +19,8 @@ type leftoverRig struct {
 
 	mu  sync.Mutex // protects now
 	now Conditions
+
+	vulnerable atomic.Bool
 }
 
 const dayMillis = 24 * 60 * 60 * 1000
@@ -51,6 +54,7 @@ func (c *leftoverRig) standings(cids []storage.CID) ([]storage.Standing, error) 
 		s.Now, s.Grace, s.Unclaimed = now.Now, now.Grace, dayMillis
 		s.Changed, s.Fence = now.RingChanged, now.RingChanged
 		s.Settled = !now.Rebalancing && now.Now-now.RingChanged >= now.Grace
+		s.Vulnerable = c.vulnerable.Load()
 		all[i] = s
 	}
 	return all, nil
@@ -91,6 +95,23 @@ func TestShortageErasesOnlyConfirmedLeftovers(t *testing.T) {
 		c.keep(content(3, 3000), "n4")
 		time.Sleep(retryLeftoversFirst<<retryDoublingsMax + conditionsEvery)
 		c.mustHaveLeftovers("when all have confirmed", 0, 0)
+	})
+}
+
+func TestLeftoversOfAWeakRingAreCountedAsVulnerable(t *testing.T) {
+	t.Parallel()
+	withLeftovers(t, func(c *leftoverRig) {
+		c.vulnerable.Store(true)
+		c.keep(content(1, 1000), "n1", "n2", "n3", "n4")
+		c.after(func(now *Conditions) { now.ShortOfSpace = true })
+		c.mustHaveLeftovers("with a weak ring", 1, 1000)
+		if got := c.r.Leftovers(); !got.Vulnerable {
+			t.Errorf("%+v are not vulnerable", got)
+		}
+
+		c.vulnerable.Store(false)
+		c.after(func(now *Conditions) { now.RingChanged++ })
+		c.mustHaveLeftovers("with a strong ring", 0, 0)
 	})
 }
 

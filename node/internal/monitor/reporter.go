@@ -202,9 +202,12 @@ func (sr *Reporter) Status() peer.Status {
 func (sr *Reporter) reportLeftovers() peer.Leftovers {
 	left := sr.replicas.Leftovers()
 	st := peer.Leftovers{Blobs: left.Blobs, Bytes: left.Bytes}
-	if left.Blobs > 0 && !left.Hurried {
+
+	awaitsGrace := left.Vulnerable || !left.Hurried
+	if left.Blobs > 0 && awaitsGrace {
 		due := left.Since + sr.view.FSM.Settings().DeletionGraceSeconds*1000
 		st.WaitMillis = max(due-sr.clock.MonotonicMillis(), 0)
+		st.WeakRing = left.Vulnerable && st.WaitMillis > 0
 	}
 	return st
 }

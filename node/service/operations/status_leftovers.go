@@ -14,6 +14,9 @@ type LeftoverStatus struct {
 	// KeptUntil is when the last of their grace periods is over. If it is nil, the member erases each as soon as all
 	// owners confirm their copies.
 	KeptUntil *time.Time `json:"kept_until,omitempty"`
+	// WeakRing is set if some stay until then even on a member that is short of space, because their content has less
+	// redundancy than the settings require.
+	WeakRing bool `json:"weak_ring,omitempty"`
 }
 
 // describeLeftovers takes the present date in Unix milliseconds.
@@ -22,8 +25,9 @@ func describeLeftovers(st peer.Status, now int64) *LeftoverStatus {
 		return nil
 	}
 
-	left := &LeftoverStatus{Blobs: st.Leftovers.Blobs, Bytes: st.Leftovers.Bytes}
-	if st.Leftovers.WaitMillis > 0 && !health.IsShortOfSpace(st) {
+	left := &LeftoverStatus{Blobs: st.Leftovers.Blobs, Bytes: st.Leftovers.Bytes, WeakRing: st.Leftovers.WeakRing}
+	goEarly := health.IsShortOfSpace(st) && !left.WeakRing
+	if st.Leftovers.WaitMillis > 0 && !goEarly {
 		until := time.UnixMilli(now + st.Leftovers.WaitMillis).UTC().Truncate(time.Second)
 		left.KeptUntil = &until
 	}

@@ -203,8 +203,13 @@ func printLeftovers(w io.Writer, members []operations.MemberStatus) {
 			continue
 		}
 
-		when := "erased as soon as all owners confirm their copies"
-		if left.KeptUntil != nil {
+		var when string
+		switch {
+		case left.KeptUntil == nil:
+			when = "erased as soon as all owners confirm their copies"
+		case left.WeakRing:
+			when = "kept until " + left.KeptUntil.Format(time.RFC3339) + ", because their content has less redundancy than the settings require"
+		default:
 			when = "kept until " + left.KeptUntil.Format(time.RFC3339) + " unless space runs short"
 		}
 		size := humanize.IBytes(uint64(left.Bytes))
