@@ -9,6 +9,7 @@ import (
 	"ringbin/node/backup"
 	"ringbin/node/httpserver"
 	"ringbin/node/optionfile"
+	"ringbin/node/pathcheck"
 	"ringbin/node/service/counters"
 )
 
@@ -54,6 +55,12 @@ func (c Config) checkBackupOptions() error {
 	}
 	if err := backup.CheckAccess(c.Backup.To, c.Backup.Access); err != nil {
 		return err
+	}
+	if !backup.IsDirectory(c.Backup.To) {
+		return nil
+	}
+	if err := pathcheck.Mounted(c.Backup.To); err != nil {
+		return fmt.Errorf("backup-to: %w", err)
 	}
 	return checkDirectory("backup-to", c.Backup.To)
 }

@@ -21,7 +21,8 @@ func TestUnmountedDiskStaysEmpty(t *testing.T) {
 		out, err := cmd.CombinedOutput()
 		return string(out), err
 	}
-	prepare := exec.CommandContext(t.Context(), "sh", "-ec", `mkdir disk; echo "LABEL=disk $PWD/disk ext4 nofail 0 2" >fstab`)
+	prepare := exec.CommandContext(t.Context(), "sh", "-ec", `mkdir disk; echo "LABEL=disk $PWD/disk ext4 nofail 0 2" >fstab
+		printf 'data-dir = "data"\nbackup-to = "%s"\n' "$PWD/disk/backup" >node.toml`)
 	prepare.Dir = dir
 	if err := prepare.Run(); err != nil {
 		t.Fatal(err)
@@ -48,6 +49,7 @@ func TestUnmountedDiskStaysEmpty(t *testing.T) {
 		"secret -o disk/secret",
 		"backup key -o disk/key",
 		"drive add disk --same-volume",
+		"config check node.toml",
 	} {
 		if out, err := inNamespace(program + line); err == nil || !strings.Contains(out, "mount it, or remove that entry") {
 			t.Errorf("%s: %v: %s", line, err, out)

@@ -1,7 +1,7 @@
 package backup
 
 // CheckAccess returns an error if the key, the credentials or the certificate for the backup at an address can't be
-// used. It sends no request and creates nothing.
+// used, or if the address is on a node's drive. It sends no request and creates nothing.
 func CheckAccess(address string, access Access) error {
 	if access.KeyFile != "" {
 		if _, err := readKey(access.KeyFile); err != nil {
@@ -9,7 +9,7 @@ func CheckAccess(address string, access Access) error {
 		}
 	}
 	if IsDirectory(address) {
-		return nil
+		return checkOffDrives(address)
 	}
 	_, err := openBucket(address, access) // connects only for its first request
 	return err

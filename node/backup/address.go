@@ -83,14 +83,14 @@ func MayHaveCredentials(name string) bool {
 	return strings.Contains(name, "://") && strings.ContainsAny(name, "@?#")
 }
 
-// driveContaining returns the node's drive on which a backup at an address would be, or "".
-func driveContaining(address string) string {
+// checkOffDrives returns an error if a backup at an address would be on a node's drive.
+func checkOffDrives(address string) error {
 	for dir := pathcheck.RealPath(address); IsDirectory(address) && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		if _, err := os.Lstat(filepath.Join(dir, drive.MarkerFile)); err == nil {
-			return dir
+			return badOptionError(theAddress, "the backup is on the node's drive %s, and would be lost with it: move it to another disk", dir)
 		}
 	}
-	return ""
+	return nil
 }
 
 func isDataDir(dir string) bool {

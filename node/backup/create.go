@@ -135,8 +135,8 @@ func withTargetForWriting(ctx context.Context, o CreateOptions, u use, work func
 		return err
 	}
 	defer tg.files.close()
-	if path := driveContaining(o.Dir); path != "" {
-		return badOptionError(theAddress, "the backup is on the node's drive %s, and would be lost with it: move it to another disk", path)
+	if err := checkOffDrives(o.Dir); err != nil {
+		return err
 	}
 	return tg.withLockAndWorkDir(ctx, u, o.WorkDir, func(ctx context.Context) error { return work(ctx, tg) })
 }

@@ -27,6 +27,9 @@ readable. It does not open any ports or the data directory, so it is safe to use
 while the node is running. A file that is named standby.toml, or has only a
 standby's options, gets the checks of "ringbin standby follow".
 
+Before an upgrade, run the command with the new version. It then also warns of options
+whose effect the upgrade changes.
+
 FILE defaults to the value of --config, or to ` + cli.PackagedConfig + `. If root
 checks that file under systemd, the command tests every path as the service sees it.`,
 		// Do not load this command's own options from the file that it checks.

@@ -221,7 +221,14 @@ func (c configCheck) checkNode(cfg node.Config) error {
 	if err := cfg.Check(); err != nil {
 		return err
 	}
-	return cfg.SMTP.CheckCombination()
+	if err := cfg.SMTP.CheckCombination(); err != nil {
+		return err
+	}
+
+	for _, warning := range upgradeWarnings(cfg) {
+		cli.Warn(c.cmd, "%s", warning)
+	}
+	return nil
 }
 
 // withNodeConfig reads the file as "serve" does, and passes the result to `use`.
