@@ -57,7 +57,10 @@ admin port, that port is the default. With --data-dir, the command also checks t
 machine.
 
 If any content is coded, a check at an admin port first tests the drives of all members,
-which spins up idle ones. --cached and --ready skip that test, and so does a public URL.`,
+which spins up idle ones. --cached and --ready skip that test, and so does a public URL.
+
+At the admin port of a node that runs an earlier release, the command also reports what
+to do before the upgrade. It needs the cluster secret to check the settings for that.`,
 	}
 
 	var admins []string
@@ -70,6 +73,8 @@ which spins up idle ones. --cached and --ready skip that test, and so does a pub
 	cmd.Flags().BoolVar(&single, "single-node", false, "accept that content has only one replica, and do not report single_copy")
 	cached := addCachedFlag(cmd)
 	cli.SetFlagGroup(cmd.Flags(), cli.GroupConnection, "admin-url", "ca-file")
+	operator := &cli.ClientOptions{Cmd: cmd}
+	operator.AddSecretFlags("for checking the settings before an upgrade")
 
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if !cmd.Flags().Changed("admin-url") && dir == "" {
@@ -91,7 +96,12 @@ which spins up idle ones. --cached and --ready skip that test, and so does a pub
 			if err != nil {
 				return err
 			}
-			all = append(all, diagnoseNode(cmd.Context(), c, query, single))
+
+			e := diagnoseNode(cmd.Context(), c, query, single)
+			if !ready && e.Status != "unreachable" {
+				e.Findings = addUpgradeFindings(cmd.Context(), c, operator, e.Findings)
+			}
+			all = append(all, e)
 		}
 		if dir != "" {
 			all = append(all, diagnoseDataDir(dir))
