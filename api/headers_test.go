@@ -23,7 +23,7 @@ import (
 // TestHeaderPageIsCurrent compares the manual's table with the code. With RINGBIN_DOCS=1 it rewrites the table.
 func TestHeaderPageIsCurrent(t *testing.T) {
 	t.Parallel()
-	const path, heading = "../docs/reference/headers.md", "| Header | Request | Decision |\n|---|---|---|\n"
+	const path, heading = "../docs/reference/headers.md", "| Header | Verdicts |\n|---|---|\n"
 	page, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -40,48 +40,66 @@ func TestHeaderPageIsCurrent(t *testing.T) {
 }
 
 // headerTable returns the rows of the manual's table, and lists of the headers that have one verdict in all requests.
+// Headers with the same verdicts share a row.
 func headerTable() string {
-	var rows strings.Builder
-	always, explained := map[web.Verdict]string{}, map[string]bool{}
+	var cells []string
+	namesByCell, always := map[string][]string{}, map[web.Verdict][]string{}
 	for _, rule := range web.HeaderRules() {
-		names := "`" + strings.Join(rule.Names, "`, `") + "`"
-		if d := rule.Decisions[0]; len(rule.Decisions) == 1 && describeScope(d) == "" {
-			always[d.Verdict] += "- " + names + ": " + d.Text + ".\n"
+		exceptions, otherwise := splitDecisions(rule.Decisions)
+		if len(exceptions) == 0 {
+			always[otherwise] = append(always[otherwise], rule.Names...)
 			continue
 		}
-		for _, row := range describeDecisions(rule.Decisions, explained) {
-			fmt.Fprintf(&rows, "| %s | %s |\n", names, row)
-			names = ""
+
+		cell := describeVerdicts(exceptions, otherwise)
+		if namesByCell[cell] == nil {
+			cells = append(cells, cell)
 		}
+		namesByCell[cell] = append(namesByCell[cell], rule.Names...)
+	}
+
+	var page strings.Builder
+	for _, cell := range cells {
+		fmt.Fprintf(&page, "| `%s` | %s |\n", strings.Join(namesByCell[cell], "`, `"), cell)
 	}
 	for _, verdict := range []web.Verdict{web.Applied, web.Harmless, web.Rejected} {
-		fmt.Fprintf(&rows, "\n## Always %s\n\n%s", verdict, always[verdict])
+		fmt.Fprintf(&page, "\n## Always %s\n\n`%s`\n", verdict, strings.Join(always[verdict], "`, `"))
 	}
-	return rows.String()
+	return page.String()
 }
 
-// describeDecisions returns the last two cells of a header's rows. A reason is left out if an earlier row has
-// explained it, and so is a last row that would then say only "harmless", which the page states as the default.
-func describeDecisions(decisions []web.Decision, explained map[string]bool) []string {
-	var rows []string
-	for _, d := range decisions {
-		scope := describeScope(d)
-		row := cmp.Or(scope, "Other") + " | **" + strings.ToUpper(string(d.Verdict[:1])) + string(d.Verdict[1:]) + ".**"
-		switch {
-		case !explained[d.Text] || d.Verdict == web.Applied:
-			rows = append(rows, row+" "+d.Text)
-		case scope != "" || d.Verdict != web.Harmless:
-			rows = append(rows, row)
-		}
-		explained[d.Text] = true
+// splitDecisions returns the verdict of a rule's last decision, which fits all requests, and the decisions before it.
+// It omits those at the end that have the same verdict, because they differ only in their reason.
+func splitDecisions(decisions []web.Decision) (exceptions []web.Decision, otherwise web.Verdict) {
+	otherwise = decisions[len(decisions)-1].Verdict
+	for len(decisions) > 0 && decisions[len(decisions)-1].Verdict == otherwise {
+		decisions = decisions[:len(decisions)-1]
 	}
-	return rows
+	return decisions, otherwise
+}
+
+// describeVerdicts keeps the order of the decisions, because the first that fits counts. The page states that a
+// header is harmless if none fits.
+func describeVerdicts(exceptions []web.Decision, otherwise web.Verdict) string {
+	var sentences []string
+	for i, d := range exceptions {
+		if i > 0 && d.Verdict == exceptions[i-1].Verdict {
+			sentences[len(sentences)-1] += "; " + describeScope(d)
+			continue
+		}
+		verdict := strings.ToUpper(string(d.Verdict[:1])) + string(d.Verdict[1:])
+		sentences = append(sentences, "**"+verdict+":** "+describeScope(d))
+	}
+	if otherwise != web.Harmless {
+		sentences = append(sentences, "Otherwise **"+string(otherwise)+"**")
+	}
+	return strings.Join(sentences, ". ")
 }
 
 func describeScope(d web.Decision) string {
 	words := map[string]string{
-		"s3": "S3", "paste69": "Paste69", "jsonbin": "JSONBin", "pastewizard": "PasteWizard", "dashboard": "Dashboard",
-		web.RouteS3Form: "header of an S3 form", "/dashboard/buckets/:name": "dashboard uploads",
+		"s3": "S3", "paste69": "Paste69", "jsonbin": "JSONBin", "pastewizard": "PasteWizard", "dashboard": "the dashboard",
+		web.RouteS3Form: "S3 form headers", "/dashboard/buckets/:name": "dashboard uploads",
 	}
 	var all []string
 	for _, scope := range d.On {
@@ -93,8 +111,7 @@ func describeScope(d web.Decision) string {
 	if d.When != "" {
 		all = append(all, "if "+d.When)
 	}
-	text := strings.Join(all, ", ")
-	return strings.ToUpper(text[:min(1, len(text))]) + text[min(1, len(text)):]
+	return strings.Join(all, ", ")
 }
 
 // serveDirectly passes a request to the node's handlers. It signs those for S3, and gives others no credentials.
