@@ -788,6 +788,10 @@ paths:
       operationId: listChanges
       tags: [undo]
       summary: List recent deletions and overwrites (extension)
+      description: >-
+        A change is all that one key has deleted and overwritten in one place, without a pause of 10 to 20 seconds. It stays listed after it is
+        undone. For a single name, each deletion and overwrite is listed separately. An import into a versioned bucket is not listed, and neither is
+        an upload that changes nothing.
       security: [{bearer: []}, {apiKey: []}]
       parameters:
         - {name: place, in: query, description: As in UndoSelection, schema: {type: string}}
@@ -821,6 +825,15 @@ paths:
       operationId: undoChanges
       tags: [undo]
       summary: Restore the next names that the selected changes have displaced; send "next" until it is null (extension)
+      description: >-
+        A name that was written again after the change is skipped as newer work. So is an upload that was deleted and then uploaded again with an
+        earlier expiry, for which replace_newer restores the paid time. A name whose version at the time of since was deleted by its ID is skipped
+        too. If since is more than the grace period ago, what earlier undos have replaced is omitted, so that a repeated request never brings a
+        mistake back.
+
+
+        An item returns with its open abuse reports. If a bucket returns under another name, its Deny statements are rewritten for that name, and a
+        name that the Deny in a key's own policy would not cover is refused.
       security: [{bearer: []}, {apiKey: []}]
       requestBody:
         required: true
@@ -982,7 +995,20 @@ paths:
       operationId: upload
       tags: [content]
       summary: Upload content
-      description: In the documented form the body is raw, Content-Type is application/octet-stream, and X-Content-Hash and X-Retention-Days are required. The second form has retention_months in the query or is a multipart form. While the setting hashbin.plain_uploads is on, a body with neither X-Content-Hash nor X-Retention-Days is one of the second form, too, and is kept for one month.
+      description: >-
+        In the documented form the body is raw, Content-Type is application/octet-stream, and X-Content-Hash and X-Retention-Days are required. The
+        second form has retention_months in the query or is a multipart form. While the setting hashbin.plain_uploads is on, a body with neither
+        X-Content-Hash nor X-Retention-Days is one of the second form, too, and is kept for one month. A form is kept for one month unless it names a
+        period. Its other files are not stored, and the response header X-Ignored-Files names them.
+
+
+        The second form can declare a Content-Type with a charset. If the type is missing or generic, the node detects it from the content. To correct
+        it, upload the content again with the right type.
+
+
+        A filename is a relative path in UTF-8, without . or .. components. An empty upload whose name ends in / represents an empty directory. Each
+        additional name counts as one item toward the quota, and a name longer than 512 bytes as one more. The names of an upload disappear with it.
+        Uploading expired content again does not bring back its other names.
       security: [{bearer: []}, {apiKey: []}]
       parameters:
         - $ref: '#/components/parameters/contentHash'
@@ -1077,7 +1103,10 @@ paths:
       operationId: beginResumableUpload
       tags: [content]
       summary: Begin a resumable upload with tus 1.0 (extension)
-      description: Checks the size, the price, the quota and the disk space. X-Content-Hash is optional. An empty upload is finished immediately.
+      description: >-
+        Checks the size, the price, the quota and the disk space. X-Content-Hash is optional. An empty upload is finished immediately. The disks must
+        be able to hold the content twice. "ringbin put" and the Go client send a single request instead after any 507. A new "ringbin put" deletes
+        the interrupted uploads of its content and, with a full-access key, of its name.
       security: [{bearer: []}, {apiKey: []}]
       parameters:
         - $ref: '#/components/parameters/tusResumable'
@@ -1190,7 +1219,14 @@ paths:
       operationId: appendToResumableUpload
       tags: [content]
       summary: Send the next bytes of a resumable upload (extension)
-      description: The last byte stores the content and charges the account, once. After any failure, read the offset and continue from there.
+      description: >-
+        The last byte stores the content and charges the account, once. After any failure, read the offset and continue from there. If two requests
+        send the same range, one continues and the other fails with 409.
+
+
+        Content that differs from X-Content-Hash gives 400 hash_mismatch, and a price that has risen gives 409 max_cost_exceeded, unless
+        max_cost_cents allows it. In both cases the upload is deleted, and nothing is charged. If the balance or the quota runs out (402 or 507), the
+        upload can continue later.
       security: [{bearer: []}, {apiKey: []}]
       parameters:
         - $ref: '#/components/parameters/id'
@@ -1384,6 +1420,8 @@ paths:
       operationId: getContent
       tags: [content]
       summary: The content
+      description: >-
+        If several accounts have uploaded the content, its type is that of the oldest remaining upload.
       security: []
       parameters:
         - $ref: '#/components/parameters/cid'
@@ -1548,6 +1586,18 @@ paths:
       operationId: extend
       tags: [content]
       summary: "Extend the retention of the caller's upload (extension)"
+      description: >-
+        max_cost_cents and if_expires can be in the body or the query.
+
+
+        An expired upload can be extended while its bytes exist. It gets its filenames and content type back, needs room in the quota, and the new
+        days begin now. If the bytes are gone, the request fails with 404, or with 503 and the reason content_lost, and charges nothing. Content that
+        was deleted or taken down cannot be extended.
+
+
+        If the cluster has lost the content of an upload that has not expired, the request also fails with content_lost. The upload is then kept for
+        free, even past its expiry, and lists show kept_while_lost. When a copy returns, the upload has at least 30 days left, in which the extension
+        can be repeated.
       security: [{bearer: []}, {apiKey: []}]
       parameters:
         - $ref: '#/components/parameters/cid'
@@ -1622,6 +1672,19 @@ paths:
       operationId: chooseRenewal
       tags: [content]
       summary: "Renew the caller's upload from the balance, a day before each expiry (extension)"
+      description: >-
+        Each renewal is one cid_extension in the ledger, at that day's price. Extending the upload or uploading it again moves the next renewal with
+        the expiry.
+
+
+        If the cluster was off or its clocks jumped ahead, the upload is served past its expiry. Once the cluster trusts the date, it charges one
+        period, which begins then. After a restore to an earlier time, revoked renewals stay off, and an upload that was deleted after that time
+        returns with its renewal.
+
+
+        Nothing is charged while the content is lost or the account is disabled. The upload then expires but stays stored, and is renewed when a copy
+        returns or the account is enabled. An expired upload is not renewed while the quota is full. Content that is taken down is renewed only if the
+        operator allows it again before it is erased.
       security: [{bearer: []}, {apiKey: []}]
       parameters:
         - $ref: '#/components/parameters/cid'

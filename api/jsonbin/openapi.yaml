@@ -124,6 +124,11 @@ paths:
       operationId: readBin
       tags: [bins]
       summary: "Read the base record"
+      description: >-
+        X-JSON-Path has the syntax of the npm package jsonpath 1.x, and the leading $ is optional. It can select fields and elements ($.todos[0].id or
+        todos.0.id), a field at any depth ($..name), all children ($.users[*]), several of them ($.users[0,2]), slices ($.users[-1:], $.users[::-1]),
+        the length of an array ($.users.length), a computed index ($.users[(@.length-1)]), and the elements that match a filter ($.users[?(@.age>20 &&
+        @.city!="Oslo")], $.users[?(/^a/i.test(@.name))]). An update or a deletion with this header fails with 400.
       security: [{}, {master: []}, {access: []}]
       parameters:
         - {name: X-JSON-Path, in: header, description: "A JSONPath expression that selects parts of the record", schema: {type: string}}
@@ -142,6 +147,8 @@ paths:
       operationId: updateBin
       tags: [bins]
       summary: "Update a bin's record"
+      description: >-
+        If-Match accepts strong and weak ETags.
       security: [{}, {master: []}, {access: []}]
       parameters:
         - {name: X-Bin-Versioning, in: header, description: "Whether to store the record as a new version", schema: {type: string}}
@@ -165,6 +172,9 @@ paths:
       operationId: patchBin
       tags: [bins]
       summary: "Change a part of a bin's newest record with a JSON Merge Patch. For a private bin, an access key needs the permissions update and read"
+      description: >-
+        The record and the patch must be objects. Versions, schemas, size limits and If-Match apply as for PUT. A patch that has waited 15 seconds for
+        others fails with 503.
       security: [{}, {master: []}, {access: []}]
       parameters:
         - {name: X-Bin-Versioning, in: header, description: "Whether to store the record as a new version", schema: {type: string}}
@@ -490,6 +500,8 @@ paths:
       operationId: listBins
       tags: [collections]
       summary: "List the first page of a collection's bins; the id uncategorized lists bins without a collection"
+      description: >-
+        The bins are sorted by ID, which for imported bins may not match their age.
       security: [{master: []}]
       parameters:
         - {name: X-Sort-Order, in: header, description: "ascending for the oldest first", schema: {type: string}}
@@ -527,6 +539,14 @@ paths:
       operationId: createSchemaDoc
       tags: [schema docs]
       summary: "Create a schema doc"
+      description: >-
+        Records are validated by the rules of draft-07. With the $schema of 2019-09 or 2020-12, a schema is rejected if it has constraints beside a
+        $ref, or validation keywords that draft-07 lacks or interprets differently, such as prefixItems, dependentRequired and unevaluatedProperties.
+        With draft-04, it is rejected if it has exclusiveMinimum, exclusiveMaximum, or later keywords such as const and if.
+
+
+        In patterns, \p{...} supports neither emoji properties nor Script_Extensions. A pattern that is invalid or too large as JavaScript is read as
+        RE2.
       security: [{master: []}]
       parameters:
         - {name: X-Schema-Doc-Name, in: header, required: true, description: "The name", schema: {type: string}}
@@ -605,6 +625,8 @@ paths:
       operationId: listUsage
       tags: [usage logs]
       summary: "List the days on which requests on the account's bins were logged, newest first"
+      description: >-
+        Each node logs up to 1,000,000 requests for an account's bins per day, and keeps them for jsonbin.log_retention_days.
       security: [{master: []}]
       responses:
         "200": {$ref: '#/components/responses/UsageDaysResponse'}
@@ -635,6 +657,9 @@ paths:
       operationId: createXLBin
       tags: [XL bins]
       summary: "Create an XL bin, which allows larger records"
+      description: >-
+        An XL bin holds one record of up to jsonbin.xl_max_bytes, which nodes stream instead of loading it into memory. It has no versions or
+        collection, and access keys do not work with it. The response header X-Ignored-Files names the form's other files.
       security: [{master: []}]
       parameters:
         - {name: X-Bin-Private, in: header, description: "false makes it public", schema: {type: string}}

@@ -6,11 +6,12 @@ info:
     Pastes, short links and API keys. Any node of the cluster serves any request. A success is 200
     and contains success, the envelope data, and a flat copy of the fields of data. Flat URLs are
     absolute; URLs in data are relative on the main routes and absolute on the aliases. Clients must ignore unknown fields.
-    A Paste69 key is also accepted in Authorization with another scheme or none; an anonymous upload that has a ringbin key
-    anywhere else is 401. A charset that an upload declares is kept. A JSON body that has a file name in the query or in
+    A Paste69 key is also accepted in Authorization with another scheme or none, and as the user name or password of Basic
+    authentication. Other Basic credentials are ignored, but an anonymous upload that has a ringbin key anywhere else, or one of
+    another kind, is 401. A charset that an upload declares is kept. A JSON body that has a file name in the query or in
     X-Filename is stored as it is if it has neither content nor url, or has other members and the name of a JSON file.
     GET ignores punctuation at the end of a link. This file omits the web pages, the HTML that browsers receive instead of JSON,
-    and aliases such as /raw/{id} and PUT /{filename}.
+    and aliases such as /{id}, /raw/{id}, /download/{id}, PUT / and PUT /{filename}.
     Every response has the headers X-Request-Id and X-Node, the ID of the node that responded.
   license:
     name: Apache-2.0
@@ -27,6 +28,34 @@ paths:
       operationId: createPaste
       tags: [pastes]
       summary: "Create a paste"
+      description: >-
+        A request creates one paste, so a form with a second file gets 400. A paste's name loses its directory and invisible characters, and its link
+        ends in the name's extension. Size limits apply to the decompressed content. Unknown options are ignored, unless they request a protection
+        that this API cannot apply, such as a password or max_views, which gives 400.
+
+
+        curl -T and the type application/octet-stream always store a file unchanged. With the default type of curl --data-binary, a file that consists
+        only of an upload's fields, such as one that begins with content=, is read as a form. With the default type of curl -d or fetch, JSON and XML
+        are stored as a file, or refused with 400 if they have content and ask for a protection, such as private. So is a POST with neither a type nor
+        a name, unless it is JSON with only the fields of an upload. A named JSON file is refused with 400 if its members look like the fields of a
+        private paste.
+
+
+        The root's children in the first 1 MiB decide what an XML body is, even if it is malformed. If they are content or url and only other fields
+        of an upload, the body is fields, which must be well-formed XML 1.0 without a DOCTYPE. With unknown, repeated or nested elements beside
+        content or url, it is a file. That file is refused if it asks for a protection or has api_key, or if it has content and is cut off or exceeds
+        1 MiB. Beside url, only private and the expiry count as protections.
+
+
+        As in all APIs, the headers of a multipart form must follow the standard, or the form gets 400. Put quotes around a boundary or a file name
+        that has spaces, = or non-ASCII characters, and write a quote in a name as %22. In filename*, also escape parentheses. A part can be in base64
+        or quoted-printable.
+
+
+        Stored bytes are never converted. Valid UTF-8 is served as UTF-8, and other text with the charset declared in Content-Type or the form field
+        _charset_. Use a name that browsers know, such as shift_jis instead of cp932. Without a declared charset, the paste's page guesses from a byte
+        order mark or the first 1,024 bytes, and falls back to Windows-1252. XML fields must be in UTF-8, in UTF-16 with a byte order mark, or in the
+        encoding that the document declares.
       security: [{}, {bearer: []}, {apiKey: []}, {queryKey: []}]
       parameters:
         - {name: filename, in: query, description: "Name of the file", schema: {type: string}}
@@ -438,6 +467,9 @@ paths:
       operationId: linkStats
       tags: [links]
       summary: "Get a short link's click statistics"
+      description: >-
+        For each link and UTC day, the statistics count up to 100,000 unique visitors and up to 256 referrers, and list the ten most frequent of the
+        whole period. If one node sees more than 64 different referrers in a second, some are omitted.
       security: [{bearer: []}, {apiKey: []}, {queryKey: []}]
       parameters:
         - {name: start_date, in: query, description: "YYYY-MM-DD, in UTC", schema: {type: string}}

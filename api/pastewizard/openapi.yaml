@@ -100,6 +100,9 @@ paths:
       operationId: createPaste
       tags: [pastes]
       summary: "Create a paste"
+      description: >-
+        Pastes are stored in UTF-8, so a form in another encoding must declare its charset. Unknown and repeated fields are ignored; if they hold
+        files, the response header X-Ignored-Files names them.
       security: [{bearer: []}, {query: []}]
       parameters:
         - {$ref: '#/components/parameters/IdempotencyKey'}
@@ -378,7 +381,7 @@ components:
       content:
         application/json: {schema: {$ref: '#/components/schemas/Error'}}
     RateLimited:
-      description: "The token exceeded its rate limit, or tried too many passwords"
+      description: "The token exceeded its rate limit, or tried too many passwords. The limit on passwords sends no RateLimit-Limit"
       headers:
         Retry-After: {required: true, schema: {type: integer, minimum: 1}}
         RateLimit-Limit: {description: "The size of the limit. Other responses also have these three headers if a limit applies", schema: {type: integer, format: int64}}
