@@ -54,8 +54,8 @@ type Options struct {
 
 // Fetcher sends requests to public addresses only. For each URL, redirects included, it looks up
 // the name one time, checks the addresses, and connects to one of them. So a DNS server can't pass
-// the check with one address and then answer with another. Every failure gives the same error,
-// because different errors would show a user which internal servers answer.
+// the check with one address and then answer with another. Every failure but a [limitError] gives the
+// same error, because different errors would show a user which internal servers answer.
 type Fetcher struct {
 	o     Options
 	slots *fairshare.Pool
@@ -193,7 +193,8 @@ func (b *fetchedBody) Read(p []byte) (int, error) {
 // requestFinalResponse requests u, follows redirects, and returns the final 200 response. The fetch occupies one of
 // the Fetcher's concurrency slots until the caller closes the response body.
 func (f *Fetcher) requestFinalResponse(ctx context.Context, u *url.URL, total time.Duration) (*http.Response, error) {
-	ctx, cancel := context.WithTimeout(ctx, total)
+	tooSlow := limitError(fmt.Sprintf("a file that downloads within %.0f seconds", total.Seconds()))
+	ctx, cancel := context.WithTimeoutCause(ctx, total, tooSlow) // net/http fails with the cause
 	release, err := f.acquireSlot(ctx)
 	if err != nil {
 		cancel()
@@ -223,7 +224,11 @@ func (f *Fetcher) requestFinalResponse(ctx context.Context, u *url.URL, total ti
 // acquireSlot waits until the limits of concurrent fetches allow one more. The caller calls release at
 // the end of its fetch.
 func (f *Fetcher) acquireSlot(ctx context.Context) (release func(), err error) {
-	return f.slots.Acquire(ctx, "fetch.acquireSlot", 1, totalMax)
+	release, err = f.slots.Acquire(ctx, "fetch.acquireSlot", 1, totalMax)
+	if err != nil {
+		return nil, limitError(fmt.Sprintf("one of at most %d concurrent fetches of an account, and %d of a node. Try again later", fetchesEach, fetchesMax))
+	}
+	return release, nil
 }
 
 // releasingBody calls end when it is closed for the first time.

@@ -440,6 +440,40 @@ func TestFetchTimes(t *testing.T) {
 	}
 }
 
+func TestFetchNamesItsTimeLimit(t *testing.T) {
+	t.Parallel()
+	for name, head := range map[string]string{
+		"slow headers":            "HTTP/1.1 200 OK\r\nX: ",
+		"slow body":               "HTTP/1.1 200 OK\r\n\r\n",
+		"slow body with a length": "HTTP/1.1 200 OK\r\nContent-Length: 1000\r\n\r\n",
+		"slow chunk":              "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nfff\r\n",
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			f := New(Options{
+				Rules: func() Rules { return Rules{} },
+				Resolve: func(context.Context, string) ([]netip.Addr, error) {
+					return []netip.Addr{netip.MustParseAddr("93.184.216.34")}, nil
+				},
+				Dial: func(context.Context, netip.AddrPort) (net.Conn, error) {
+					client, server := net.Pipe()
+					go drips(server, head, time.Second)
+					return client, nil
+				},
+			})
+
+			file, err := f.Get(t.Context(), "http://e.example/", 1<<20)
+			if err == nil {
+				_, err = io.ReadAll(file.Body)
+				_ = file.Body.Close()
+			}
+			if detail := web.WithDetail(TextFailed, err); !strings.Contains(detail, "within 30 seconds") {
+				t.Errorf("%s: %s", name, detail)
+			}
+			time.Sleep(2 * time.Second) // of the bubble: the server sees its end
+		})
+	}
+}
+
 // A fetch without a free slot waits, and fails at its timeout.
 func TestFetchSlots(t *testing.T) {
 	t.Parallel()
@@ -457,8 +491,12 @@ func TestFetchSlots(t *testing.T) {
 			}
 		}
 		start := time.Now()
-		if _, err := f.Get(t.Context(), "http://1.1.1.1/", 1); storage.CodeOf(err) != "fetch_failed" || time.Since(start) != totalMax {
+		_, err := f.Get(t.Context(), "http://1.1.1.1/", 1)
+		if storage.CodeOf(err) != "fetch_failed" || time.Since(start) != totalMax {
 			t.Error(err, time.Since(start))
+		}
+		if detail := web.WithDetail(TextFailed, err); !strings.Contains(detail, "at most 8 concurrent fetches") {
+			t.Error(detail)
 		}
 	})
 }
