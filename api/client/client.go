@@ -641,11 +641,21 @@ func (c *Client) callJSON(ctx context.Context, r Request, in, v any) error {
 		r.Header["Content-Type"] = "application/json"
 		r.Body = func() (io.ReadCloser, int64, error) { return io.NopCloser(bytes.NewReader(b)), int64(len(b)), nil }
 	}
+	return c.callForJSON(ctx, r, v)
+}
+
+// callForJSON is [Client.Do] for a response in JSON.
+func (c *Client) callForJSON(ctx context.Context, r Request, v any) error {
 	resp, err := c.Do(ctx, r)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = resp.Body.Close() }()
+	return decodeResponse(resp, v)
+}
+
+// decodeResponse decodes a response into v unless that is nil.
+func decodeResponse(resp *http.Response, v any) error {
 	if v == nil {
 		return nil
 	}

@@ -250,9 +250,6 @@ func (r *resumption) attempt(ctx context.Context, request Request, v any) error 
 		return err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	if v == nil {
-		return nil
-	}
 	return decodeResponse(resp, v)
 }
 

@@ -3,9 +3,7 @@ package client
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"net/http"
 	"net/url"
@@ -168,23 +166,6 @@ func (p *positionReporter) Write(b []byte) (int, error) {
 	p.position += int64(len(b))
 	p.report(p.position)
 	return len(b), nil
-}
-
-// callForJSON is [Client.Do] for a response in JSON.
-func (c *Client) callForJSON(ctx context.Context, r Request, v any) error {
-	resp, err := c.Do(ctx, r)
-	if err != nil {
-		return err
-	}
-	defer func() { _ = resp.Body.Close() }()
-	return decodeResponse(resp, v)
-}
-
-func decodeResponse(resp *http.Response, v any) error {
-	if err := json.NewDecoder(io.LimitReader(resp.Body, responseMax)).Decode(v); err != nil {
-		return fmt.Errorf("read the response: %w", err)
-	}
-	return nil
 }
 
 // codeOf returns the code of the response that an error stands for, or "".
