@@ -298,8 +298,8 @@ func TestPagesShowEffectiveQuota(t *testing.T) {
 	b.shows("/dashboard", "256 KiB of 1 MiB", "!no quota")
 	b.shows(b.page, "768 KiB available of your account’s 1 MiB quota")
 
-	b.wantText(b.fill(http.StatusBadRequest, settings, "do", "quota", "quota", "lots"), "“Quota” must be a size")
-	b.wantText(b.fill(http.StatusBadRequest, settings, "do", "quota", "quota", "50"), "with a unit")
+	b.wantText(b.fill(http.StatusBadRequest, settings, "do", "quota", "quota", "lots"), "Invalid quota: enter a size")
+	b.wantText(b.fill(http.StatusBadRequest, settings, "do", "quota", "quota", "50"), "add a unit, as in 50GiB")
 	b.fill(http.StatusSeeOther, settings, "do", "quota", "quota", "300 KiB")
 	b.shows(b.page, "44 KiB available of this bucket’s 300 KiB quota")
 	b.wantText(b.fill(http.StatusConflict, settings, "do", "quota", "quota", "1GiB", "was_quota", site.Fingerprint("")), "The quota was changed to “300KiB” after you opened this page")

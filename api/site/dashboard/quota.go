@@ -1,12 +1,9 @@
 package dashboard
 
 import (
-	"strings"
-
 	"ringbin/api/site"
 	"ringbin/api/site/forms"
 	"ringbin/storage/meta"
-	"ringbin/storage/quantity"
 )
 
 // freeSpace is what is left of the quota that a bucket would reach first.
@@ -44,7 +41,7 @@ func (d *Dashboard) setBucketQuota(v *forms.Visit) error {
 	if !edits.Has("quota", "The quota", site.FormatQuota(b.QuotaBytes)) {
 		return v.Unchanged("The quota was not changed")
 	}
-	size, err := parseQuota(v.Field("quota"))
+	size, err := v.QuotaField()
 	if err != nil {
 		return err
 	}
@@ -62,19 +59,4 @@ func (d *Dashboard) setBucketQuota(v *forms.Visit) error {
 		return v.Done("Removed the quota of " + b.Name)
 	}
 	return v.Done("Set the quota of " + b.Name + " to " + site.FormatSize(after.QuotaBytes))
-}
-
-// parseQuota returns 0 for an empty text.
-func parseQuota(text string) (int64, error) {
-	text = strings.TrimSpace(text)
-	if text == "" {
-		return 0, nil
-	}
-
-	size, err := quantity.ParseSize(text)
-	lacksUnit := size > 0 && strings.Trim(text, "0123456789") == ""
-	if err != nil || size < 0 || lacksUnit {
-		return 0, invalidFormError("“Quota” must be a size with a unit, such as 500MiB or 1.5TB, or empty for no quota", err)
-	}
-	return size, nil
 }

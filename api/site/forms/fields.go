@@ -11,6 +11,7 @@ import (
 	"ringbin/api/site"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
+	"ringbin/storage/quantity"
 )
 
 // Field returns the submitted value of a form field or, if the form has none, the URL parameter of that name.
@@ -107,4 +108,24 @@ func (v *Visit) CentsField(name string) (int64, error) {
 		return 0, storage.Invalid("forms.CentsField", errcode.InvalidParameter, name, "an amount such as 12.50, with the digits 0 to 9, no commas and at most two decimals")
 	}
 	return n, nil
+}
+
+// QuotaField reads the field "quota", and returns 0 if it is empty. It requires a unit, because a bare number means
+// bytes on the command line, which is rarely what the visitor wants.
+func (v *Visit) QuotaField() (int64, error) {
+	text := strings.TrimSpace(v.Field("quota"))
+	if text == "" {
+		return 0, nil
+	}
+	if n, err := quantity.ParseInt(text); err == nil && n > 0 {
+		return 0, &storage.Error{Op: "forms.QuotaField", Kind: storage.KindInvalid, Text: "Invalid quota: add a unit, as in " + text + "GiB"}
+	}
+	size, err := quantity.ParseSize(text)
+	if err != nil || size < 0 {
+		return 0, &storage.Error{
+			Op: "forms.QuotaField", Kind: storage.KindInvalid, Err: err,
+			Text: "Invalid quota: enter a size below 8EiB, such as 200GiB or 1.5TB, or leave the field empty",
+		}
+	}
+	return size, nil
 }

@@ -78,7 +78,7 @@ func accountPatch(v *forms.Visit, a meta.Account) (patch accounts.AccountPatch, 
 		}
 	}
 	if hasQuota {
-		quota, err := parseQuota(v)
+		quota, err := v.QuotaField()
 		if err != nil {
 			return patch, err
 		}

@@ -79,7 +79,7 @@ func (p *Pages) setBucketQuota(v *forms.Visit) error {
 		return err
 	}
 
-	quota, err := parseQuota(v)
+	quota, err := v.QuotaField()
 	if err != nil {
 		return err
 	}
