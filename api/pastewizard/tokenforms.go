@@ -119,11 +119,9 @@ func (v *visit) showRefusedForm(form *tokenForm, refusal error) error {
 	return v.renderTokens(status, page)
 }
 
-// fieldAdvice says what the fields of a token's forms accept.
+// fieldAdvice says what the fields of a token's forms accept, where their errors do not.
 var fieldAdvice = map[string]string{
-	"name":    "enter 1 to 64 characters",
 	"scopes":  "tick at least one",
-	rateField: "enter a number from 0 to 1000000",
 	"user_id": "enter the number that the list shows beside the user's name",
 }
 
@@ -138,8 +136,7 @@ func explainRefusal(err error) (status int, message string) {
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Text == "" && fieldAdvice[e.Field] != "" {
 		return status, message + ": " + fieldAdvice[e.Field]
 	}
-	message = web.WithDetail(message, err)
-	return status, message
+	return status, web.WithDetail(message, err)
 }
 
 // backTo returns the route of the page that had the form.

@@ -155,15 +155,9 @@ func (d *Dashboard) showBin(v *forms.Visit) error {
 
 	return d.withRecordText(v, current, func(text string) error {
 		page.Stored = text
-		page.Lost = v.Wrong != "" && v.Field("do") == "update" && isRecordInConflict(v, text)
+		page.Lost = v.Wrong != "" && v.Field("do") == "update" && isInConflict(v, "record", text)
 		return v.Show("bin", page.Name, page)
 	})
-}
-
-// isRecordInConflict reports whether both the visitor and another request have changed a record, which is `current` now.
-func isRecordInConflict(v *forms.Visit, current string) bool {
-	shown := v.Field(site.ShownPrefix + "record")
-	return shown != "" && shown != site.Fingerprint(current) && v.FieldOr("update", "record", current) != current
 }
 
 // binVersionPage shows one version of a bin.

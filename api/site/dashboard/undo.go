@@ -172,9 +172,6 @@ func pathOfPlace(q undo.Selection) string {
 }
 
 func explainUnforgotten(err error) error {
-	if err == nil {
-		return nil
-	}
 	_, cause := forms.ExplainError(err)
 	text := "It was deleted, but not yet permanently: " + cause + ". To finish, find it among the recent changes"
 	return &storage.Error{Op: "dashboard.explainUnforgotten", Kind: storage.KindConflict, Text: text, Err: err}
