@@ -2,7 +2,6 @@ package admin
 
 import (
 	"cmp"
-	"context"
 	"net/http"
 	"strings"
 
@@ -239,9 +238,7 @@ func (d *dialect) getClusterStatus(w http.ResponseWriter, r *http.Request, _ htt
 	if test, err := readQueryFlag(r, "test_drives"); err != nil {
 		return err
 	} else if test {
-		status = func(ctx context.Context, c accounts.Caller) (operations.ClusterStatus, error) {
-			return d.s.Operations.MeasureClusterStatus(ctx, c)
-		}
+		status = d.s.Operations.MeasureClusterStatus
 	}
 	s, err := status(r.Context(), c)
 	if err != nil {

@@ -43,7 +43,5 @@ func (d *dialect) showDeadLink(w http.ResponseWriter, r *http.Request, err error
 	for _, name := range []string{"Content-Disposition", "Etag"} {
 		w.Header().Del(name) // set for content that could not be sent
 	}
-	cfg, settings := d.s.Config(), d.s.Settings()
-	at := site.Site{Base: site.BaseAddress(r, cfg, cfg.PasteBaseURL).Base, Contact: settings.Contact, Offer: site.OfferOf(settings)}
-	return site.ShowPublicError(w, r, at, problem, err)
+	return site.ShowPublicError(w, r, d.s, problem, err)
 }

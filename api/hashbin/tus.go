@@ -42,7 +42,7 @@ func (d *dialect) addResumableRoutes(rt *web.Router) {
 }
 
 // respondToOptions adds the capabilities of the tus server to the response, if the request is for a resumable upload.
-func (d *dialect) respondToOptions(w http.ResponseWriter, r *http.Request, allow []string) {
+func (d *dialect) respondToOptions(w http.ResponseWriter, r *http.Request) {
 	if strings.HasPrefix(r.URL.Path, uploadsPath) {
 		h := w.Header()
 		h.Set("Tus-Resumable", tusVersion)
@@ -50,7 +50,7 @@ func (d *dialect) respondToOptions(w http.ResponseWriter, r *http.Request, allow
 		h.Set("Tus-Extension", tusExtensions)
 		h.Set("Tus-Max-Size", strconv.FormatInt(d.s.Settings().MaxUploadBytes, 10))
 	}
-	web.RespondToOptions(w, r, allow)
+	web.RespondToOptions(w, r)
 }
 
 // withTus requires a key, and the protocol's version on requests that add something.

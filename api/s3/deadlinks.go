@@ -16,9 +16,7 @@ func (d *Dialect) showDeadLink(w http.ResponseWriter, r *http.Request, response 
 		return site.ShowUnframedError(w, problem)
 	}
 
-	cfg, settings := d.s.Config(), d.s.Settings()
-	at := site.Site{Base: site.BaseAddress(r, cfg, cfg.PasteBaseURL).Base, Contact: settings.Contact, Offer: site.OfferOf(settings)}
-	return site.ShowPublicError(w, r, at, problem, err)
+	return site.ShowPublicError(w, r, d.s.Service, problem, err)
 }
 
 // deadLinkMessage words an error for somebody who has only the link. It tells no more than the XML does.

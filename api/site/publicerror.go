@@ -7,17 +7,21 @@ import (
 	"sync"
 
 	"ringbin/api/web"
+	"ringbin/node"
 )
 
 // problemPages has only the error page, for the APIs that have no pages of their own.
 var problemPages = sync.OnceValues(func() (*Pages, error) { return ParseTemplates(embed.FS{}, "", nil) })
 
 // ShowPublicError is [Pages.ShowError] for an API without pages.
-func ShowPublicError(w http.ResponseWriter, r *http.Request, at Site, problem Problem, err error) error {
+func ShowPublicError(w http.ResponseWriter, r *http.Request, s *node.Service, problem Problem, err error) error {
 	pages, parseErr := problemPages()
 	if parseErr != nil {
 		return parseErr
 	}
+
+	cfg, settings := s.Config(), s.Settings()
+	at := Site{Base: BaseAddress(r, cfg, cfg.PasteBaseURL).Base, Contact: settings.Contact, Offer: OfferOf(settings)}
 	return pages.ShowError(w, r, at, problem, err)
 }
 

@@ -100,6 +100,6 @@ func addVary(h http.Header, name string) {
 }
 
 // RespondToOptions is the [OptionsFunc] of a router that has nothing to add to the header Allow.
-func RespondToOptions(w http.ResponseWriter, _ *http.Request, _ []string) {
+func RespondToOptions(w http.ResponseWriter, _ *http.Request) {
 	w.WriteHeader(http.StatusNoContent)
 }

@@ -20,9 +20,8 @@ type Handler func(w http.ResponseWriter, r *http.Request, p httprouter.Params) e
 // ErrorFunc writes an error in the format of one HTTP API.
 type ErrorFunc func(w http.ResponseWriter, r *http.Request, err error)
 
-// OptionsFunc writes the response to OPTIONS on a known path. allow lists the
-// path's methods; the Allow header is set already.
-type OptionsFunc func(w http.ResponseWriter, r *http.Request, allow []string)
+// OptionsFunc writes the response to OPTIONS on a known path. The Allow header is set already.
+type OptionsFunc func(w http.ResponseWriter, r *http.Request)
 
 // Router holds the routes of one HTTP API.
 //
@@ -142,7 +141,7 @@ func (rt *Router) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	w.Header().Set("Allow", strings.Join(allow, ", "))
 	if r.Method == http.MethodOptions {
-		rt.options(w, r, allow)
+		rt.options(w, r)
 		return
 	}
 	rt.writeError(w, r, ErrMethodNotAllowed)

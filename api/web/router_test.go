@@ -21,8 +21,8 @@ func testRouter() *web.Router {
 	rt := web.NewRouter("test", func(w http.ResponseWriter, _ *http.Request, err error) {
 		w.WriteHeader(web.StatusForError(err))
 		_, _ = io.WriteString(w, storage.CodeOf(err))
-	}, func(w http.ResponseWriter, _ *http.Request, allow []string) {
-		w.Header().Set("X-Allow", strings.Join(allow, "+"))
+	}, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("X-Allow", w.Header().Get("Allow"))
 		w.WriteHeader(http.StatusNoContent)
 	})
 	for _, route := range []string{
@@ -92,7 +92,7 @@ func TestRouter(t *testing.T) {
 			if w.Code != tt.status || w.Body.String() != tt.body || w.Header().Get("Allow") != tt.allow {
 				t.Errorf("%d %s Allow: %s", w.Code, w.Body, w.Header().Get("Allow"))
 			}
-			if tt.status == http.StatusNoContent && w.Header().Get("X-Allow") != strings.ReplaceAll(tt.allow, ", ", "+") {
+			if tt.status == http.StatusNoContent && w.Header().Get("X-Allow") != tt.allow {
 				t.Errorf("OPTIONS was told %s", w.Header().Get("X-Allow"))
 			}
 		})

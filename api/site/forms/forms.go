@@ -83,7 +83,7 @@ func New(o Options, pages []Page) *Handler {
 	if o.WriteError == nil {
 		o.WriteError = h.WriteError
 	}
-	h.router = web.NewRouter(o.Name, o.WriteError, func(w http.ResponseWriter, _ *http.Request, _ []string) { w.WriteHeader(http.StatusNoContent) })
+	h.router = web.NewRouter(o.Name, o.WriteError, web.RespondToOptions)
 	for _, p := range pages {
 		if p.Show != nil {
 			h.router.Handle(http.MethodGet, p.Pattern, web.NoBody, func(w http.ResponseWriter, r *http.Request, params httprouter.Params) error {

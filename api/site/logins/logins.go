@@ -60,7 +60,7 @@ func New(s *node.Service, afterUser, afterOperator After) *Pages {
 		accounts.AsUser: afterUser, accounts.AsOperator: afterOperator,
 		accounts.ToConnect: func(string) string { return site.DashboardPath + "/keys" },
 	}}
-	p.Router = web.NewRouter("logins", p.WriteError, func(w http.ResponseWriter, _ *http.Request, _ []string) { w.WriteHeader(http.StatusNoContent) })
+	p.Router = web.NewRouter("logins", p.WriteError, web.RespondToOptions)
 	p.Handle(http.MethodGet, userPath, web.NoBody, p.loginHandler(accounts.AsUser))
 	p.Handle(http.MethodGet, operatorPath, web.NoBody, p.loginHandler(accounts.AsOperator))
 	p.Handle(http.MethodPost, connectPath, web.FixedLimit(linkFormMax), p.startLinkingIdentity)
