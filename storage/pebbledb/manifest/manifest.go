@@ -44,13 +44,15 @@ func Check(fs vfs.FS, dir string) error {
 	if name == "" {
 		return nil // no manifest: Pebble returns the error
 	}
-	b, err := readWhole(fs, fs.PathJoin(dir, name))
-	if err != nil {
-		return fmt.Errorf("read the manifest: %w", err)
-	}
+
+	// The length comes first. Nothing has locked the database yet, so another process may be extending the manifest.
 	synced, err := readSynced(fs, dir, name)
 	if err != nil {
 		return fmt.Errorf("read the manifest's length: %w", err)
+	}
+	b, err := readWhole(fs, fs.PathJoin(dir, name))
+	if err != nil {
+		return fmt.Errorf("read the manifest: %w", err)
 	}
 
 	end, ok := endOfIntactChunks(b)
