@@ -31,7 +31,7 @@ func TestBoltPageSize(t *testing.T) {
 		t.Fatalf("entry of term %d, %v", e.Term, err)
 	}
 
-	db, err := bbolt.Open(path, 0o600, readOnlyBoltOptions())
+	db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,12 +7,10 @@ import (
 	iofs "io/fs"
 	"log/slog"
 	"strings"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/hashicorp/raft"
 	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-	"go.etcd.io/bbolt"
 
 	"ringbin/storage/pebbledb"
 )
@@ -100,12 +98,8 @@ func (c *logCheck) openDatabase() (raftDisk, error) {
 	if err := checkBoltFile(path); err != nil {
 		return nil, err
 	}
-	store, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: readOnlyBoltOptions(), MsgpackUseNewTimeFormat: true})
+	store, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: boltOptions(true), MsgpackUseNewTimeFormat: true})
 	return &boltLog{path: path, guard: new(writeGuard), store: store}, err
-}
-
-func readOnlyBoltOptions() *bbolt.Options {
-	return &bbolt.Options{ReadOnly: true, Timeout: time.Second}
 }
 
 func (c *logCheck) checkEntries(db raftDisk) error {
