@@ -468,7 +468,7 @@ func (m *model) comparePastes(rt *rapid.T, w *world) {
 		if found {
 			equal(rt, "short link", link, *l)
 		}
-		days, err := w.f.DailyLinkClicks(id, 0, 1<<30)
+		days, err := w.f.LinkClicksWithin(id, 0, 1<<30, nil)
 		if err != nil {
 			rt.Error(err)
 		}

@@ -195,13 +195,8 @@ type LinkDay struct {
 	Browsers  map[string]int64
 }
 
-// DailyLinkClicks returns the days on which a short link had clicks, between from and to, both
-// included.
-func (f *FSM) DailyLinkClicks(id string, from, to int32) (days []LinkDay, err error) {
-	return f.LinkClicksWithin(id, from, to, nil)
-}
-
-// LinkClicksWithin is like [FSM.DailyLinkClicks], within a budget. Each day and each of its names is an entry.
+// LinkClicksWithin returns the days on which a short link had clicks, between from and to, both included. For the
+// budget, each day and each of its names is an entry.
 func (f *FSM) LinkClicksWithin(id string, from, to int32, budget Budget) (days []LinkDay, err error) {
 	err = f.view("LinkClicksWithin", func(r table.Reader) {
 		if _, there := links.Get(r, id); !there {

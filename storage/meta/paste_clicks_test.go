@@ -30,7 +30,7 @@ func visitors(ns ...int) (all [][8]byte) {
 
 func (w *world) days(link string, from, to int32) []LinkDay {
 	w.t.Helper()
-	days, err := w.f.DailyLinkClicks(link, from, to)
+	days, err := w.f.LinkClicksWithin(link, from, to, nil)
 	if err != nil {
 		w.t.Fatal(err)
 	}

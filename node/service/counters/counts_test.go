@@ -45,7 +45,7 @@ func statsOf(t *testing.T, s *Counts) (meta.Link, meta.LinkDay) {
 		t.Fatal(found, err)
 	}
 	today := int32(s.state.Now() / state.DayMillis)
-	days, err := s.state.Applied.DailyLinkClicks("link01", today-1, today)
+	days, err := s.state.Applied.LinkClicksWithin("link01", today-1, today, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
