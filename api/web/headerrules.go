@@ -147,7 +147,7 @@ func otherStandardRules() []HeaderRule {
 			applied("A retry gets the first response",
 				"POST /api/content", "POST /api/uploads", "POST /api/content/:cid/extend", "DELETE /api/content/:cid", "POST /api/admin/accounts",
 				"POST /api/admin/accounts/:id/deposit", "POST /api/admin/accounts/:id/reversal"),
-			applied("A retry [has no second effect](guarantees.md#idempotency)", retriedItemWrites...),
+			applied("A retry has no second effect", retriedItemWrites...),
 			rejected("A retry would create a second key: remove the header, and list the keys before you retry", "POST /v3/a", "/api/v1/token_create.php"),
 			harmless("Client libraries send it with every write. The request does what it asks for, but a retry does so again and can create a second item")),
 		rule(names("Content-Type"), applied("It selects how the body is parsed, or becomes the type of the content")),
