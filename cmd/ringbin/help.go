@@ -131,7 +131,7 @@ file. The sources take precedence in this order:
   3. Configuration file    data-dir = "/var/lib/ringbin"
   4. Saved login           (client commands only)
 
-Work with configuration files is in TOML format. Specify it with --config or
+The configuration file is in TOML format. Specify it with --config or
 RINGBIN_CONFIG. Keys saved by "ringbin login" are only sent to the URLs that
 they were saved for.
 
