@@ -182,6 +182,16 @@ func TestBackupInBucket(t *testing.T) {
 			t.Errorf("%s is left: %v", o.Key, o.Err)
 		}
 	})
+	for prefix, name := range map[string]string{"foreign-manifest": "manifest.json", "foreign-lock": "locks/job"} {
+		run(prefix, func(t *testing.T, o backup.CreateOptions) {
+			t.Helper()
+			o.Dir += "/app"
+			put(t, prefix+"/app/"+name, []byte(`{"name":"myapp"}`))
+			if _, err := backup.Create(t.Context(), o); storage.KindOf(err) != storage.KindConflict || !strings.Contains(backup.ErrorMessage(err), "would destroy") {
+				t.Errorf("beside the %s of another program: %v", name, err)
+			}
+		})
+	}
 	run("shared", func(t *testing.T, o backup.CreateOptions) {
 		t.Helper()
 		o.Prune = true

@@ -138,6 +138,9 @@ func withTargetForWriting(ctx context.Context, o CreateOptions, u use, work func
 	if err := checkOffDrives(o.Dir); err != nil {
 		return err
 	}
+	if err := tg.rejectForeignFiles(ctx); err != nil {
+		return err
+	}
 	return tg.withLockAndWorkDir(ctx, u, o.WorkDir, func(ctx context.Context) error { return work(ctx, tg) })
 }
 
