@@ -6,10 +6,12 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
+	"ringbin/cmd/ringbin/internal/cli"
 	"ringbin/node/health"
 	"ringbin/storage/meta"
 )
@@ -26,6 +28,37 @@ func TestDoctorReady(t *testing.T) {
 		root.SetArgs([]string{"doctor", "--ready", "--admin-url", server.URL})
 		if err := root.ExecuteContext(t.Context()); (err == nil) != passes || !strings.Contains(out.String(), "node_down") {
 			t.Errorf("%s: %v\n%s", status, err, out.String())
+		}
+	}
+}
+
+func TestDoctorUsesFreeFloorOfNode(t *testing.T) {
+	t.Parallel()
+	data, config := t.TempDir(), filepath.Join(t.TempDir(), "ringbin.toml")
+	admin := "--admin-url=" + olderNode(t, meta.LevelNewest, "", "", "")
+	for _, c := range []struct {
+		floor, flag string
+		isLow       bool
+	}{
+		{`"1000TiB"`, "--config=" + config, true},
+		{`"1000TiB"`, "--data-dir=" + data, true},
+		{`"1000TiB"`, "--data-dir=" + t.TempDir(), false},
+		{`"1KiB"`, "--config=" + config, false},
+		{"-1", "--data-dir=" + data, false},
+	} {
+		if err := os.WriteFile(config, fmt.Appendf(nil, "data-dir = %q\nfree-floor-bytes = %s\n", data, c.floor), 0o600); err != nil {
+			t.Fatal(err)
+		}
+
+		var out strings.Builder
+		root := newRootCommand(streams{in: strings.NewReader(""), out: &out, err: io.Discard})
+		root.SetArgs([]string{"doctor", admin, c.flag})
+		err := root.ExecuteContext(cli.WithPackagedConfig(t.Context(), config))
+
+		got := out.String()
+		isLow := strings.Contains(got, "is 1099511627776000") || c.floor != `"1000TiB"` && strings.Contains(got, "disk_low")
+		if isLow != c.isLow || !strings.Contains(got, "this machine") {
+			t.Errorf("%+v: %v\n%s", c, err, got)
 		}
 	}
 }

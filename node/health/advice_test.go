@@ -41,7 +41,7 @@ func TestExamine(t *testing.T) {
 	t.Parallel()
 	codes := func(dir string) string {
 		var all []string
-		for _, f := range CheckDataDir(dir) {
+		for _, f := range CheckDataDir(dir, 0) {
 			all = append(all, f.Code)
 		}
 		return strings.Join(all, " ")

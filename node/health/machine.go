@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -31,8 +32,8 @@ const (
 const openFilesMin = 8192
 
 // CheckDataDir checks a data directory and its machine, whether a node runs there or
-// not. It changes nothing.
-func CheckDataDir(dir string) []Finding {
+// not. It changes nothing. freeFloor is the node's option free-floor-bytes.
+func CheckDataDir(dir string, freeFloor int64) []Finding {
 	var all []Finding
 	add := func(code string, severity Severity, text, meaning, do string) {
 		all = append(all, Finding{Code: code, Severity: severity, Text: text, Advice: Advice{meaning, do}})
@@ -52,9 +53,9 @@ func CheckDataDir(dir string) []Finding {
 		add(findOpenFiles, SeverityWarning, fmt.Sprintf("%d open files are allowed", maximum), "A node needs more for its databases and client connections.", fmt.Sprintf("Raise the limit to %d or more (LimitNOFILE=, ulimit -n).", openFilesMin))
 	}
 	if use, err := vfs.Default.GetDiskUsage(dir); err == nil {
-		free, floor := int64(use.AvailBytes), blob.DefaultFloor(int64(use.TotalBytes))
+		free, floor := int64(use.AvailBytes), cmp.Or(freeFloor, blob.DefaultFloor(int64(use.TotalBytes)))
 		if free < floor {
-			add(findFull, SeverityFailure, fmt.Sprintf("%d bytes are free, and the default minimum is %d", free, floor), AdviceFor(CodeDisk).Meaning, AdviceFor(CodeDisk).Do)
+			add(findFull, SeverityFailure, fmt.Sprintf("%d bytes are free, and the minimum (free-floor-bytes) is %d", free, floor), AdviceFor(CodeDisk).Meaning, AdviceFor(CodeDisk).Do)
 		}
 	}
 	if _, err := os.Stat(filepath.Join(dir, datadir.IdentityFile)); err == nil {

@@ -188,7 +188,7 @@ func (n *ContainerNode) servesAll(urls []string) bool {
 // ConfigFor returns the node's options that other commands use. It has the secret only if cmd contacts no other server.
 func (n *ContainerNode) ConfigFor(cmd *cobra.Command) NodeConfig {
 	options := map[string]any{"data-dir": n.dataDir(), "admin": n.option("admin")}
-	for _, name := range []string{"http", "tls-cert", "backup-to", "backup-region", "backup-key-file", "backup-credentials-file", "backup-ca-file"} {
+	for _, name := range []string{"http", "tls-cert", "backup-to", "backup-region", "backup-key-file", "backup-credentials-file", "backup-ca-file", "free-floor-bytes"} {
 		if value := n.option(name); value != "" {
 			options[name] = value
 		}

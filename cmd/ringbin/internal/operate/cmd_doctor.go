@@ -20,6 +20,7 @@ import (
 
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/cli"
+	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/node/health"
 	"ringbin/storage/errcode"
 )
@@ -66,9 +67,11 @@ to do before the upgrade. It needs the cluster secret to check the settings for 
 	var admins []string
 	var dir, caFile string
 	var ready, single bool
+	var freeFloor int64
 	cmd.Flags().StringSliceVar(&admins, "admin-url", []string{"http://" + cli.DefaultAdmin}, "URLs of nodes' admin ports, or public ports")
 	cmd.Flags().StringVar(&caFile, "ca-file", "", cli.CAFileUsage+"; default: the one that \"ringbin login\" stored for the URL")
 	cmd.Flags().StringVar(&dir, "data-dir", "", "a local data directory to inspect")
+	option.SizeVar(cmd.Flags(), &freeFloor, "free-floor-bytes", 0, "minimum free space for data-dir; default: that of the node's configuration")
 	cmd.Flags().BoolVar(&ready, "ready", false, "fail only if a node is not ready; for container health checks")
 	cmd.Flags().BoolVar(&single, "single-node", false, "accept that content has only one replica, and do not report single_copy")
 	cached := addCachedFlag(cmd)
@@ -104,7 +107,10 @@ to do before the upgrade. It needs the cluster secret to check the settings for 
 			all = append(all, e)
 		}
 		if dir != "" {
-			all = append(all, diagnoseDataDir(dir))
+			if err := cli.UseOptionOfDataDir(cmd, dir, "free-floor-bytes"); err != nil {
+				return err
+			}
+			all = append(all, diagnoseDataDir(dir, freeFloor))
 		}
 
 		found := 0
@@ -309,9 +315,9 @@ func parseHealth(b []byte) (health.Health, error) {
 	return h, nil
 }
 
-func diagnoseDataDir(dir string) examined {
+func diagnoseDataDir(dir string, freeFloor int64) examined {
 	e := examined{Where: "this machine, " + dir, Status: "ok", Findings: []health.Finding{}}
-	if found := health.CheckDataDir(dir); len(found) > 0 {
+	if found := health.CheckDataDir(dir, freeFloor); len(found) > 0 {
 		e.Status = "degraded"
 		e.Findings = found
 	}

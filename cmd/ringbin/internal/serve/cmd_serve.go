@@ -271,7 +271,7 @@ func setDefaultPeerPorts(c *node.Config) {
 // addStoreFlags adds the options of the blob store and its disk.
 func addStoreFlags(f *pflag.FlagSet, c *node.Config, raftLog *string) {
 	option.AbsolutePathsVar(f, &c.Drives, "drive", "directory for large blobs, prepared with \"ringbin drive add\"; repeat for several; default: all blobs stay in data-dir")
-	option.SizeVar(f, &c.FreeFloorBytes, "free-floor-bytes", 0, "minimum free space for data-dir, below which uploads are rejected; 0: 5 % or 2 GiB, -1: no minimum")
+	option.SizeVar(f, &c.FreeFloorBytes, "free-floor-bytes", 0, "minimum free space for data-dir, below which uploads are rejected; 0: the larger of 5 % and 2 GiB, -1: no minimum")
 	option.SizeVar(f, &c.BallastBytes, "ballast-bytes", -1, "size of the ballast file, which reserves space for a full disk; 0: none, -1: 1 GiB or 1 % of the volume; default: -1, or 16MiB for a node with no option but data-dir")
 	f.Lookup("ballast-bytes").DefValue = "" // the text explains the default
 	option.SizeVar(f, &c.CacheBytes, "cache-bytes", 0, "cache size of the blob store; 0: a sixteenth of the memory limit, from 8 to 64 MiB, plus 1/32 of the limit above 2 GiB")

@@ -68,7 +68,7 @@ A standby repeats deletions, so it does not replace a backup.`,
 	addStandbyDirFlag(cmd, &o.Options)
 	f.StringVar(&o.Name, "name", "", "name under which the primary lists this standby; default: the host name")
 	option.AbsolutePathsVar(f, &o.Drives, "drive", "directory for large blobs, prepared with \"ringbin drive add\"; repeat for several")
-	option.SizeVar(f, &o.FreeFloorBytes, "free-floor-bytes", 0, "minimum free space for data-dir, below which the standby waits; 0: 5 % or 2 GiB, -1: no minimum")
+	option.SizeVar(f, &o.FreeFloorBytes, "free-floor-bytes", 0, "minimum free space for data-dir, below which the standby waits; 0: the larger of 5 % and 2 GiB, -1: no minimum")
 	option.DurationVar(f, &o.ScrubEvery, "scrub-every", 0, "interval within which every blob is read and hashed; 0: 14 days (14d), -1s: never")
 	admin := f.String("admin", cli.DefaultAdmin, "address of /healthz and /metrics; empty: off")
 	format := f.String("log-format", "text", "text or json")
