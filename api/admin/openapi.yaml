@@ -3167,6 +3167,7 @@ components:
         deposit_cents: {type: integer, format: int64, minimum: 1}
         balance_after_cents: {type: integer, format: int64, minimum: 0}
         reference: {type: string}
+        refund_id: {type: string, description: Only if the request has one}
         created_at: {type: string, format: date-time}
     PaymentToken:
       type: object

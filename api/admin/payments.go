@@ -2,6 +2,7 @@ package admin
 
 import (
 	"net/http"
+	"strings"
 
 	"github.com/julienschmidt/httprouter"
 
@@ -114,6 +115,7 @@ func (d *dialect) reverseDeposit(w http.ResponseWriter, r *http.Request, p httpr
 	if err != nil {
 		return err
 	}
+	refundID := strings.TrimSpace(rest.ValueOr(reversal.RefundID, "")) // as the ledger has it
 	rest.MarkReplayed(w, again)
 	return rest.RespondJSON(w, http.StatusOK, struct {
 		ID           string `json:"id"`
@@ -122,8 +124,9 @@ func (d *dialect) reverseDeposit(w http.ResponseWriter, r *http.Request, p httpr
 		DepositCents int64  `json:"deposit_cents"`
 		BalanceAfter int64  `json:"balance_after_cents"`
 		Reference    string `json:"reference"`
+		RefundID     string `json:"refund_id,omitempty"`
 		CreatedAt    string `json:"created_at"`
-	}{got.EntryID, got.Account, got.AmountCents, got.DepositCents, got.BalanceAfterCents, got.Reference, rest.FormatTime(got.Created)})
+	}{got.EntryID, got.Account, got.AmountCents, got.DepositCents, got.BalanceAfterCents, got.Reference, refundID, rest.FormatTime(got.Created)})
 }
 
 type paymentTokenJSON struct {

@@ -17,7 +17,7 @@ func TestDocument(t *testing.T) {
 		"LastBackup.target", "Credential.buckets", "Member.silent_since", "Member.replace", "Member.certificate_ends", "Member.backup_read",
 		"Item.filename", "Item.more_filenames", "Upload.filename", "Upload.former_cid", "UploadSecondForm.filename", "UploadSecondForm.former_cid",
 		"ResumableUpload.result", "ResumableUpload.receiving", "Item.renewal_days", "Item.renewal_unpaid", "Item.kept_while_lost",
-		"EventTarget.paused", "EventTarget.accounts", "EventTarget.overtaking",
+		"EventTarget.paused", "EventTarget.accounts", "EventTarget.overtaking", "Reversal.refund_id",
 		"LostContent.id", "LostContent.bucket", "LostContent.key", "LostContent.version", "LostContent.account", "LostContent.email", "LostContent.part",
 		"Account.contents", "Account.deletion_grace_seconds", "AccountRestore.keep_remaining", "BucketDetails.account_email",
 		"BucketDetails.lifecycle_rules", "BucketDetails.public_access_block", "BucketDetails.object_ownership",

@@ -22,6 +22,7 @@ type reversal struct {
 	DepositCents int64     `json:"deposit_cents"`
 	BalanceAfter int64     `json:"balance_after_cents"`
 	Reference    string    `json:"reference"`
+	RefundID     string    `json:"refund_id,omitempty"`
 	CreatedAt    time.Time `json:"created_at"`
 }
 
