@@ -22,6 +22,7 @@ type Point struct {
 	// ProtectedUntil is the date of the newest state with which it was compared. Later restrictions are unknown.
 	ProtectedUntil time.Time         `json:"protected_until,omitzero"`
 	Corrections    []meta.Correction `json:"corrections,omitempty"`
+	Payments       []LaterPayment    `json:"later_payments,omitempty"`
 	Warnings       []string          `json:"warnings,omitempty"`
 	// Asked is how a time was understood. NextWrite is the name of the point after a write that closely follows that time.
 	Asked     time.Time `json:"asked,omitzero"`

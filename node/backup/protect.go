@@ -104,6 +104,11 @@ func (p *pastState) keepProtectionsOf(ctx context.Context, h laterHistory) (err 
 		return nil
 	}
 	p.point.ProtectedUntil = toTime(reader.later.last.Date)
+	if p.scope == (meta.PastScope{}) { // reading one bucket or account undoes no payment
+		if err := p.addLaterPayments(reader.later.fsm); err != nil {
+			return err
+		}
+	}
 	return p.addCorrections(restrictions.Keep(reader.later.fsm))
 }
 
