@@ -240,8 +240,11 @@ type Request struct {
 	// only if it is certain that no node has carried it out.
 	Once bool
 
-	copiedBytes int64 // that the node may have to copy before it responds, which takes as long as an upload
-	isDownload  bool  // the caller watches and continues the body of a successful response
+	copiedBytes  int64 // that the node may have to copy before it responds, which takes as long as an upload
+	isDownload   bool  // the caller watches and continues the body of a successful response
+	timesOverdue int   // earlier attempts that ended with errOverdue
+	// isRunning reports whether the node is still busy with the request. If it is nil, a live node counts as busy.
+	isRunning func(context.Context) bool
 }
 
 // Do sends a request, retrying until it succeeds, times out, or a node rejects it permanently with an
@@ -301,6 +304,10 @@ func (c *Client) sendUntilAnswered(ctx context.Context, r Request, wasUnclear *b
 		if connected.Load() && !isResponse(last) && errors.Is(context.Cause(ctx), ErrTimeout) { // a node without a leader waits before it refuses
 			return nil, fmt.Errorf("%w; %s accepted the connection but has not responded. It may be overloaded or waiting for a quorum", ErrTimeout, c.URL())
 		}
+		if errors.Is(err, errOverdue) { // it cannot recur at uploadRateMin
+			r.timesOverdue++
+			p.began = time.Now()
+		}
 		if time.Since(p.began) >= c.Timeout {
 			return nil, fmt.Errorf("%w; the last response was: %w", ErrTimeout, last)
 		}
@@ -355,7 +362,7 @@ func (p *pauses) reportWaiting(last error, wait time.Duration) {
 	}
 	if due && !p.told {
 		p.told = true
-		p.c.Waiting(last, (p.c.Timeout - elapsed).Round(time.Second))
+		p.c.Waiting(last, max(p.c.Timeout-elapsed, time.Second).Round(time.Second))
 	}
 }
 
@@ -372,7 +379,7 @@ func (c *Client) Probe(ctx context.Context, method, path string) (*http.Response
 		return nil, err
 	}
 	req.Close = true
-	return c.roundTrip(req, req.ContentLength, func() {})
+	return c.roundTrip(req, work{})
 }
 
 // shouldRetry reports whether the request may be sent again after an error, and how long the node wants
@@ -519,10 +526,10 @@ func (c *Client) sendOnce(ctx context.Context, r Request, idem string, limit *wa
 	return nil, refused
 }
 
-// roundTrip sends a request and reports it to c.Tried. For onAlive, see [Client.awaitResponse].
-func (c *Client) roundTrip(req *http.Request, size int64, onAlive func()) (*http.Response, error) {
+// roundTrip sends a request and reports it to c.Tried.
+func (c *Client) roundTrip(req *http.Request, w work) (*http.Response, error) {
 	began := time.Now()
-	watched, stop := c.watchResponse(req, size, onAlive)
+	watched, stop := c.watchResponse(req, w)
 	resp, err := c.http.Do(watched)
 	stop()
 	switch {

@@ -18,10 +18,12 @@ const (
 	uploadsPath    = "/api/uploads"
 	uploadPagesMax = 10 // an account has at most 1,000 unfinished uploads
 
-	// A chunk is the whole rest of the content, which is fastest. But a proxy that buffers requests passes on nothing of one
-	// that breaks, so each chunk without any effect divides the size of the next.
-	chunkDivisor = 4
-	chunkMin     = 1 << 20
+	// The first chunk is the whole rest of the content, which is fastest. But a broken chunk may be lost, if a proxy buffers it
+	// or the node does not notice the break. So each failure divides the size, and each success adds a fraction to it.
+	chunkDivisor       = 4
+	chunkGrowthDivisor = 4
+	chunkMin           = 16 << 10
+	chunkAfterBreakMax = 8 << 20
 
 	// attemptIdleFloor exceeds the pauses of a node that waits for its disks or for a leader.
 	attemptIdleFloor = 10 * time.Second
@@ -76,16 +78,17 @@ type resumption struct {
 	isStale     bool            // the server must be asked before the next chunk
 	isInherited bool            // an earlier call began the upload
 	hasLostOne  bool            // an upload that this call began has vanished
-	chunkMax    int64
-	failedAt    int64 // offset of the last chunk if that has failed, or else -1
+
+	chunkMax     int64
+	timesOverdue int // chunks that ended with errOverdue
 }
 
 func (c *Client) sendResumably(ctx context.Context, u Upload) (Uploaded, error) {
-	r := &resumption{c: c, u: u, chunkMax: u.CID.Size(), failedAt: -1}
+	r := &resumption{c: c, u: u, chunkMax: u.CID.Size()}
 	var p pauses
 	failures := 0
 	for r.known.Result == nil {
-		before := r.known.Offset
+		before, began := r.known.Offset, time.Now()
 		err := r.step(ctx)
 		if r.known.Offset > before {
 			failures = 0
@@ -104,6 +107,11 @@ func (c *Client) sendResumably(ctx context.Context, u Upload) (Uploaded, error) 
 			p = pauses{c: c, began: time.Now(), next: minRetryPause, told: c.Waiting == nil}
 		}
 		failures++
+
+		// A request that has stalled until after the timeout may have made progress, so it is never the last.
+		if began.Sub(p.began) >= c.Timeout {
+			return Uploaded{}, fmt.Errorf("%w; the last response was: %w", ErrTimeout, err)
+		}
 		if err := r.pause(ctx, &p, failures, err); err != nil {
 			return Uploaded{}, err
 		}
@@ -199,35 +207,44 @@ func (r *resumption) fetchState(ctx context.Context, request Request) error {
 }
 
 func (r *resumption) refresh(ctx context.Context) error {
-	if err := r.fetchState(ctx, Request{Method: http.MethodGet, Path: r.path()}); err != nil {
-		return err
-	}
-	if r.known.Offset == r.failedAt {
-		r.chunkMax = max(min(r.chunkMax, r.u.CID.Size()-r.failedAt)/chunkDivisor, chunkMin)
-	}
-	r.failedAt = -1
-	return nil
+	return r.fetchState(ctx, Request{Method: http.MethodGet, Path: r.path()})
+}
+
+// isReceiving reports whether a node is busy with a chunk, which includes storing the whole content after the last one. It
+// uses the list, because a request for the upload itself would clear the mark of a slow chunk.
+func (r *resumption) isReceiving(ctx context.Context) bool {
+	unfinished, err := r.list(ctx, url.Values{"cid": {r.u.CID.String()}})
+	return err == nil && slices.ContainsFunc(unfinished, func(u resumableUpload) bool { return u.ID == r.known.ID && u.Receiving })
 }
 
 func (r *resumption) sendChunk(ctx context.Context) error {
 	offset := r.known.Offset
 	size := min(r.chunkMax, r.u.CID.Size()-offset)
-	err := r.attempt(ctx, Request{
-		Method: http.MethodPatch, Path: r.path(), Body: r.u.body(offset, size), copiedBytes: offset,
+	isLast := offset+size == r.u.CID.Size()
+	chunk := Request{
+		Method: http.MethodPatch, Path: r.path(), Body: r.u.body(offset, size), isRunning: r.isReceiving, timesOverdue: r.timesOverdue,
 		Header: map[string]string{
 			"Content-Type": "application/offset+octet-stream", "Upload-Offset": strconv.FormatInt(offset, 10), "Expect": "100-continue",
 		},
-	}, nil)
-	if err != nil {
+	}
+	if isLast {
+		chunk.copiedBytes = offset
+	}
+
+	if err := r.attempt(ctx, chunk, nil); err != nil {
 		r.isStale = true
-		if Unclear(err) {
-			r.failedAt = offset
+		switch {
+		case errors.Is(err, errOverdue): // the node is slow, which a smaller chunk does not cure
+			r.timesOverdue++
+		case Unclear(err):
+			r.chunkMax = max(min(size/chunkDivisor, chunkAfterBreakMax), chunkMin)
 		}
 		return err
 	}
 
 	r.known.Offset += size
-	r.isStale = r.known.Offset == r.u.CID.Size() // for the result
+	r.chunkMax += size / chunkGrowthDivisor
+	r.isStale = isLast // for the result
 	return nil
 }
 
@@ -269,11 +286,11 @@ func (r *resumption) prepareRetry(ctx context.Context, err error) error {
 		return errNotResumable
 	case r.isInherited && e.hasEndedUpload():
 		// The earlier call may have sent other bytes, or begun at another price.
-		r.known, r.failedAt = resumableUpload{}, -1
+		r.known = resumableUpload{}
 		return nil
 	case e.code == errcode.NotFound && !r.hasLostOne:
 		// A piece was lost, a standby has taken over, or another client has deleted the upload.
-		r.known, r.failedAt, r.hasLostOne = resumableUpload{}, -1, true
+		r.known, r.hasLostOne = resumableUpload{}, true
 		return nil
 	case e.code == errcode.InsufficientStorage:
 		// Kept pieces would fill the quota for days, and those of two uploads could keep both from finishing.
@@ -310,11 +327,8 @@ func (e *Error) isRefusalOfMethod() bool {
 	return e.code == "" && slices.Contains([]int{http.StatusForbidden, http.StatusMethodNotAllowed, http.StatusNotImplemented}, e.Status)
 }
 
-// pause moves to the next node, and waits once all have failed. It returns an error if the time is up.
+// pause moves to the next node, and waits once all have failed. It returns an error if retrying is pointless.
 func (r *resumption) pause(ctx context.Context, p *pauses, failures int, last error) error {
-	if time.Since(p.began) >= r.c.Timeout {
-		return fmt.Errorf("%w; the last response was: %w", ErrTimeout, last)
-	}
 	r.c.Skip()
 
 	asks, _ := Request{}.shouldRetry(last)
