@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -166,13 +167,17 @@ func (o *ClientOptions) ClientWithKey(urls []string, key string) (*client.Client
 		}
 	}
 
-	c = c.Through(func(own http.RoundTripper) http.RoundTripper { return transportFor(o.Cmd.Context(), own) })
+	link := &notingTransport{}
+	c = c.Through(func(own http.RoundTripper) http.RoundTripper {
+		link.next = transportFor(o.Cmd.Context(), own)
+		return link
+	})
 
 	p := o.Progress()
 	if !IsFlagTrue(o.Cmd, "quiet") {
 		c.Waiting = func(last error, left time.Duration) {
 			o.once.Do(func() {
-				p.PrintAbove(func() { printRetryReason(o.Cmd.ErrOrStderr(), urls, last, left) })
+				p.PrintAbove(func() { printRetryReason(o.Cmd.ErrOrStderr(), urls, link.hasResponded.Load(), last, left) })
 			})
 		}
 	}
@@ -207,10 +212,30 @@ func transportFor(ctx context.Context, own http.RoundTripper) http.RoundTripper 
 	return own
 }
 
+// notingTransport remembers whether any request has received a response.
+type notingTransport struct {
+	next         http.RoundTripper
+	hasResponded atomic.Bool
+}
+
+// RoundTrip implements http.RoundTripper.
+func (t *notingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	resp, err := t.next.RoundTrip(r)
+	if err == nil {
+		t.hasResponded.Store(true)
+	}
+	return resp, err
+}
+
 // printRetryReason prints why a command keeps retrying, and what the user can do.
-func printRetryReason(w io.Writer, urls []string, last error, left time.Duration) {
+func printRetryReason(w io.Writer, urls []string, hasResponded bool, last error, left time.Duration) {
 	if e, ok := errors.AsType[*client.Error](last); ok {
 		PrintErrorLine(w, fmt.Errorf("%s responded: %w. Trying for another %s", e.Node, e, quantity.FormatDuration(left)))
+		return
+	}
+	if hasResponded {
+		_, _ = fmt.Fprintf(w, "ringbin: the connection to %s was interrupted (%s). Trying for another %s\n",
+			strings.Join(urls, ", "), RootCauseMessage(last), quantity.FormatDuration(left))
 		return
 	}
 	_, _ = fmt.Fprintf(w, "ringbin: no node is reachable at %s (%s). Trying for another %s. Start a node with \"ringbin serve --data-dir DIR\", or give the address of a running one with --url\n",
