@@ -47,7 +47,7 @@ func TestLinksWithAKey(t *testing.T) {
 func TestRemoveRejectsPathsThatShrink(t *testing.T) {
 	t.Parallel()
 	url := serverOf(t, func(_ http.ResponseWriter, r *http.Request) { t.Errorf("the node gets %s", r.URL) })
-	for _, arg := range []string{"old/..", "old/../", "a/b/..", "a/../b", ".", "./", ".//", "./.", "..", "/", ""} {
+	for _, arg := range []string{"old/..", "old/../", "a/b/..", "a/../b", "./", ".//", "./.", "..", "/", ""} {
 		if code, _, problems := failing("rm", "-r", arg, "--key=k", url); code != exitcode.Usage {
 			t.Errorf("%q: exit code %d: %s", arg, code, problems)
 		}

@@ -58,7 +58,7 @@ func RmCommand() *cobra.Command {
 Removing a name deletes the content only if it has no other name. Removing a CID deletes
 your upload with all its names. Nothing is refunded. To delete a paste or a short link,
 pass its delete URL, or its ordinary URL if it belongs to your account. If any operand
-does not exist or is not yours, nothing is removed. A dot is refused, except with --unfinished.
+does not exist or is not yours, nothing is removed.
 
 "ringbin undo" brings back your files and pastes for a day, unless the operator has changed
 that. Short links, and pastes that you remove by their delete URL, do not come back.
@@ -156,9 +156,6 @@ func planRemovals(o *cli.ClientOptions, args []string, recursive bool) (jobs []r
 	}
 
 	for _, arg := range args {
-		if arg == "." { // a slip of the hand, and easily meant for the local directory
-			return nil, removeAllError(arg)
-		}
 		if err := checkRemovable(arg); err != nil {
 			return nil, err
 		}
@@ -255,13 +252,9 @@ func checkRemovable(arg string) error {
 	case slices.Contains(strings.Split(arg, "/"), ".."):
 		return exitcode.Usagef(`%q: refusing to remove a path that contains "..": give the name as "ringbin ls" shows it`, shown)
 	case selectsAllByAccident(arg):
-		return removeAllError(arg)
+		return exitcode.Usagef(`%q: refusing to remove all files. If you intend that, run "ringbin rm -r ."`, arg)
 	}
 	return nil
-}
-
-func removeAllError(arg string) error {
-	return exitcode.Usagef(`%q: refusing to remove all files: name the files and folders as "ringbin ls" shows them`, arg)
 }
 
 var errNoDeleteKey = exitcode.Attach(exitcode.Denied, errors.New(`to remove a paste, give the link that deletes it, which "ringbin paste" showed. `+
