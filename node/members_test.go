@@ -1,6 +1,7 @@
 package node
 
 import (
+	"strings"
 	"testing"
 
 	"ringbin/node/service/accounts"
@@ -8,18 +9,14 @@ import (
 	"ringbin/storage"
 )
 
-func TestRefusedLeaveNamesItsLoss(t *testing.T) {
+func TestOnlyNodeIsNotToldToForceALeave(t *testing.T) {
 	t.Parallel()
 	n := openReady(t)
-	operator := accounts.Caller{Operator: true}
-	_, err := n.service.Operations.Leave(t.Context(), operator, n.ID(), false)
-	loss, ok := operations.LossOfForcedLeave(err)
-	if !ok || storage.KindOf(err) != storage.KindConflict || loss != "the replication factor will fall to 0 from 1" {
-		t.Errorf("without force: %q, %v", loss, err)
-	}
-
-	_, err = n.service.Operations.Leave(t.Context(), operator, n.ID(), true)
-	if _, ok := operations.LossOfForcedLeave(err); ok || err == nil {
-		t.Errorf("the last node, with force: %v", err)
+	for _, force := range []bool{false, true} {
+		_, err := n.service.Operations.Leave(t.Context(), accounts.Caller{Operator: true}, n.ID(), force)
+		_, offersForce := operations.LossOfForcedLeave(err)
+		if offersForce || storage.KindOf(err) != storage.KindConflict || !strings.Contains(err.Error(), "the only copy") {
+			t.Errorf("force %t: %v", force, err)
+		}
 	}
 }

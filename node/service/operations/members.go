@@ -73,7 +73,10 @@ func (s *Service) LeaveTogether(ctx context.Context, c accounts.Caller, ids []st
 		return Departure{}, &storage.Error{Op: op, Kind: storage.KindInvalid, Text: "nodes: name at least one member"}
 	}
 	staying := slices.DeleteFunc(s.fsm.Nodes(), func(m meta.Node) bool { return slices.Contains(ids, m.ID) || s.view.IsLeaving(m.ID) })
-	if len(staying) > 0 && len(s.view.StorageNodesWithout(ids...)) == 0 {
+	if len(staying) == 0 {
+		return Departure{}, lastNodeError(op)
+	}
+	if len(s.view.StorageNodesWithout(ids...)) == 0 {
 		return Departure{}, &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the last node that stores content can't leave: add another one first"}
 	}
 
@@ -90,9 +93,6 @@ func (s *Service) LeaveTogether(ctx context.Context, c accounts.Caller, ids []st
 	if len(grave) > 0 && !force {
 		return Departure{}, refuseLeave(strings.Join(grave, "; "), ": use --force to continue")
 	}
-	if len(staying) == 0 {
-		return Departure{}, lastNodeError(op)
-	}
 
 	if err := s.drain(ctx, op, ids, force); err != nil {
 		return Departure{}, err
@@ -105,7 +105,7 @@ func (s *Service) LeaveTogether(ctx context.Context, c accounts.Caller, ids []st
 }
 
 func lastNodeError(op string) error {
-	return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the last node can't leave"}
+	return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "the last node can't leave, because it holds the only copy of the data: add another node first"}
 }
 
 // drain marks each member as leaving. That is idempotent, so a caller can repeat a request that fails in between.
