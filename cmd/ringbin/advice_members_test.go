@@ -218,7 +218,11 @@ var memberAdviceCases = []adviceCase{
 		follow: func(o *operator) {
 			o.told("stop the node")
 			o.Stop(1)
-			o.run("cluster rejoin", "DIR", o.DataDir(1))
+			command := o.quoted("cluster rejoin", "DIR", o.DataDir(1))
+			if out, err := o.try(command...); !asksForYes(err) || !strings.Contains(out, "discards    0 accounts") {
+				o.t.Fatalf("the command does not show its effect and ask for --yes: %v\n%s", err, out)
+			}
+			o.cli(append(command, "--yes")...)
 			o.Restart(1)
 		},
 	},

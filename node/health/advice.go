@@ -93,8 +93,8 @@ var clusterAdvice = []reasonInfo{
 		code: CodeWrongCluster, severity: SeverityOutage,
 		meaning: "The nodes in --join belong to a different cluster than this node's data directory. The two clusters would accept different content and accounts, so this node is not ready.",
 		do: "To keep both clusters, remove the named addresses from --join and restart the node. " +
-			"To give up this node's own cluster instead, stop the node, copy its data directory, run \"ringbin cluster rejoin --data-dir DIR --yes\" and start it. " +
-			"That discards the accounts, buckets and other items of its own cluster, and their content is erased later.",
+			"To form one cluster, rejoin the node that has no data, which may be the other one: stop the node and run \"ringbin cluster rejoin --data-dir DIR\", which only shows what it holds. " +
+			"If you need none of that, run the command again with --yes, and start the node. That discards its accounts, buckets and other items, and their content is erased later.",
 	},
 	{
 		code: CodeOtherSecret, severity: SeverityOutage,

@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"maps"
 	"net"
+	"slices"
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -16,37 +19,153 @@ import (
 	"ringbin/storage/table"
 )
 
-// CheckRejoin returns KindConflict if a member's Raft log or metadata is damaged, and another member does not respond.
-// That one may be damaged too. What is left of this node may then be the only record of acknowledged writes, and
-// [ResetMembership] would erase it.
-func CheckRejoin(ctx context.Context, path string) error {
-	d, err := datadir.OpenExisting(path)
+// RejoinReport describes what [ResetMembership] would erase, and the evidence that other nodes have it too.
+type RejoinReport struct {
+	Node    storage.NodeID `json:"node"`
+	Cluster string         `json:"cluster_id"` // empty if the node is not a member, or if its reset was interrupted
+	// Discards is nil if the state cannot be read, and Unreadable then says why.
+	Discards   *Holdings `json:"discards,omitempty"`
+	Unreadable string    `json:"unreadable,omitempty"`
+	Damaged    bool      `json:"damaged"` // its Raft log or its metadata
+
+	Others     []string `json:"other_members,omitempty"` // their addresses
+	Responding int      `json:"responding"`              // how many of them
+	// Original is the address of a running node with the same id, of whose data directory this one is a copy.
+	Original string `json:"original,omitempty"`
+	Removed  bool   `json:"removed"`
+	// Successor is the cluster that has taken over with all writes in a handover.
+	Successor string `json:"successor,omitempty"`
+
+	canRejoinOthers bool
+}
+
+// Holdings are the main figures of a node's state.
+type Holdings struct {
+	HadAccounts  bool  `json:"had_accounts"` // including deleted ones
+	Accounts     int64 `json:"accounts"`
+	References   int64 `json:"references"`
+	Objects      int64 `json:"objects"`
+	BalanceCents int64 `json:"balance_cents"`
+}
+
+// CheckRejoin examines a stopped node and contacts its cluster. Call [RejoinReport.Refusal] before [ResetMembership].
+func CheckRejoin(ctx context.Context, path string) (RejoinReport, error) {
+	d, err := datadir.OpenForReset(path)
 	if err != nil {
-		return nil // ResetMembership reports it, or finishes an interrupted reset
+		return RejoinReport{}, err
 	}
-	defer func() { _ = d.Close() }() // it was only read
+	r := &recovery{d: d, o: RecoverOptions{Logger: slog.New(slog.DiscardHandler)}}
+	defer func() { _ = r.close() }() // only the copy of the metadata was changed
 
 	id := d.Identity()
-	if !id.CanRejoinOthers() || !isStateDamaged(ctx, d) {
-		return nil
+	rep := RejoinReport{Node: id.Node}
+	if id.Cluster == "" || id.Format == datadir.FormatResetting {
+		return rep, nil
 	}
 
-	others := id.OtherMembers()
-	running := probeAddresses(ctx, new(net.Dialer).DialContext, id.OtherMembers())
-	responding := 0
+	rep.Cluster = id.Cluster
+	rep.Removed = slices.Contains(id.Removed, id.Node)
+	rep.Damaged = isStateDamaged(ctx, d)
+	if err := rep.readState(ctx, r); err != nil {
+		rep.Unreadable = err.Error()
+	}
+	rep.probeMembers(ctx, id)
+	return rep, ctx.Err()
+}
+
+// readState replays the Raft log as a recovery does, because after a crash the metadata lacks the last writes.
+func (rep *RejoinReport) readState(ctx context.Context, r *recovery) error {
+	if !r.d.HasEntries(datadir.Meta) {
+		return fmt.Errorf("%s is missing or empty", r.d.Path(datadir.Meta))
+	}
+	if err := table.CheckTables(ctx, vfs.Default, r.d.Path(datadir.Meta)); err != nil {
+		return err
+	}
+	if err := r.replayLogOnCopy(); err != nil {
+		return err
+	}
+
+	if handover := r.ahead.Handover(); !handover.Forced {
+		rep.Successor = handover.Successor
+	}
+	var err error
+	rep.Discards, err = countHoldings(r.ahead)
+	return err
+}
+
+func countHoldings(fsm *meta.FSM) (*Holdings, error) {
+	state, err := fsm.InitState()
+	if err != nil {
+		return nil, err
+	}
+	counts := fsm.RecordCounts()
+	h := &Holdings{HadAccounts: !state.New, Accounts: counts.Accounts, References: counts.References, Objects: counts.Objects}
+
+	for cursor := ""; ; {
+		page, next, err := fsm.Accounts(cursor, recoverBatch)
+		if err != nil {
+			return nil, err
+		}
+		for _, account := range page {
+			h.BalanceCents += account.BalanceCents
+		}
+		if next == "" {
+			return h, nil
+		}
+		cursor = next
+	}
+}
+
+// probeMembers recognizes members by their ids, so a node that was reset, or one of another cluster, does not count.
+func (rep *RejoinReport) probeMembers(ctx context.Context, id datadir.Identity) {
+	rep.Others = id.OtherMembers()
+	rep.canRejoinOthers = id.CanRejoinOthers()
+
+	addrs := slices.Collect(maps.Values(id.Peers))
+	if id.Join != nil {
+		addrs = append(addrs, strings.Split(*id.Join, ",")...)
+	}
+	running := probeAddresses(ctx, new(net.Dialer).DialContext, addrs)
+	rep.Original = running[id.Node]
 	for peer := range running {
-		if _, isMember := id.Peers[peer]; isMember {
-			responding++
+		_, isKnown := id.Peers[peer]
+		if isKnown && peer != id.Node && !slices.Contains(id.Removed, peer) {
+			rep.Responding++
 		}
 	}
-	if responding >= len(others) {
-		return nil
+}
+
+// Refusal returns KindConflict if the node may have the only record of acknowledged writes.
+func (rep RejoinReport) Refusal() error {
+	const (
+		unchanged = "nothing was changed, because "
+		orForce   = "If another cluster has replaced this one, or to discard this data permanently, copy the data directory and add --force"
+	)
+	refuse := func(format string, args ...any) error {
+		return &storage.Error{Op: "offline.Refusal", Kind: storage.KindConflict, Text: unchanged + fmt.Sprintf(format, args...)}
 	}
 
-	return &storage.Error{Op: "offline.CheckRejoin", Kind: storage.KindConflict, Text: fmt.Sprintf(
-		"nothing was changed, because this node is damaged and only %d of the other members (%s) respond, so it may have the only record of the last writes. "+
+	// A member that does not respond may be damaged too, and the rest may have missed the last writes.
+	mayHaveLastWrites := rep.Damaged && rep.canRejoinOthers && rep.Responding < len(rep.Others)
+	isUnused := rep.Discards != nil && !rep.Discards.HadAccounts && !rep.Damaged
+	livesElsewhere := rep.Responding > 0 || rep.Original != "" || rep.Successor != ""
+	others := strings.Join(rep.Others, ", ")
+
+	switch {
+	case rep.Cluster == "" || rep.Removed:
+		return nil
+	case mayHaveLastWrites:
+		return refuse("this node is damaged and only %d of the other members (%s) respond, so it may have the only record of the last writes. "+
 			"Start the others first. If they are damaged too, %s. If the cluster works without them, add --force",
-		responding, strings.Join(others, ", "), datadir.RemedyWithoutQuorum)}
+			rep.Responding, others, datadir.RemedyWithoutQuorum)
+	case isUnused || livesElsewhere:
+		return nil
+	case len(rep.Others) == 0:
+		return refuse("this node is the only member of its cluster, so it has the only copy of the metadata. "+
+			"To form a cluster with another node, rejoin the one that has no data. %s", orForce)
+	}
+	return refuse("none of the other members (%s) responds, so this node may have the last copy of the metadata. "+
+		"Start them first, or after a recovery, the recovered node. %s", others, orForce)
 }
 
 func isStateDamaged(ctx context.Context, d *datadir.Dir) bool {

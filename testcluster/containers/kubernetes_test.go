@@ -285,8 +285,8 @@ func (u *kubeUser) reinstallAndRecover(w *kubeWriter) {
 	w.start()
 	u.await("for i in 0 1 2; do kubectl logs ringbin-$i | grep 'in maintenance'; done")
 	u.sh(`kubectl exec ringbin-0 -- ringbin cluster recover --yes
-		kubectl exec ringbin-1 -- ringbin cluster rejoin --yes
-		kubectl exec ringbin-2 -- ringbin cluster rejoin --yes
+		kubectl exec ringbin-1 -- ringbin cluster rejoin --yes --force
+		kubectl exec ringbin-2 -- ringbin cluster rejoin --yes --force
 		kubectl delete configmap ringbin-maintenance
 		kubectl delete pods --all`)
 }

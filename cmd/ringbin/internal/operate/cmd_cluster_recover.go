@@ -1,8 +1,10 @@
 package operate
 
 import (
+	"cmp"
 	"fmt"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -28,9 +30,9 @@ func clusterRecoverCommand() *cobra.Command {
 
 Stop the node and run this command on its data directory. Without --yes, the
 command only shows what it would do. If several nodes survived, choose the one
-with the highest last index and term, and run "ringbin cluster rejoin" on the
-others. They keep their blobs and join as new members. Erasure-coded content
-is unreadable until enough of their shards are back.
+with the highest last index and term. Once it is running again, run
+"ringbin cluster rejoin" on the others. They keep their blobs and join as new
+members. Erasure-coded content is unreadable until enough of their shards are back.
 
 All other members are permanently removed and cannot rejoin under their old IDs.
 Do not use this command if a quorum might still come back, because the result
@@ -140,25 +142,22 @@ func clusterRejoinCommand() *cobra.Command {
 
 The node's ID, Raft log and metadata are deleted. Its blobs and drives are kept,
 so it does not have to download that content again. Afterwards, start the node
-with --join.
+with --join. Without --yes, the command only shows what it would discard.
 
 Use this command for the remaining nodes after "ringbin cluster recover", or to
-reuse a removed node whose disks are still intact.`,
+reuse a removed node whose disks are still intact. It refuses to erase what may
+be the only copy of a cluster's accounts, so start the other members first.`,
 	}
 
 	var dir string
 	var yes, force bool
 	addDataDirFlag(cmd, &dir)
 	cmd.Flags().BoolVar(&yes, "yes", false, "confirm that the node should be reset")
-	cli.AddDecisionFlag(cmd, &force, "force", "reset a damaged node even if other members do not respond")
+	cli.AddDecisionFlag(cmd, &force, "force", "reset the node even if it may have the only copy of the metadata")
 
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if !yes {
-			return errNotSure
-		}
-
-		if !force {
-			if err := offline.CheckRejoin(cmd.Context(), dir); err != nil {
+		if !yes || !force {
+			if err := confirmRejoin(cmd, dir, yes, force); err != nil {
 				return err
 			}
 		}
@@ -175,4 +174,56 @@ reuse a removed node whose disks are still intact.`,
 		return cli.PrintResult(cmd, v, func(w io.Writer) { _, _ = fmt.Fprintf(w, "%s is %s now; start it with --join\n", v.Was, v.Is) })
 	}
 	return cmd
+}
+
+// confirmRejoin returns nil if the reset may proceed. Otherwise it prints what the reset would discard.
+func confirmRejoin(cmd *cobra.Command, dir string, yes, force bool) error {
+	r, err := offline.CheckRejoin(cmd.Context(), dir)
+	if err != nil {
+		return err
+	}
+
+	var refusal error
+	if !force {
+		refusal = r.Refusal()
+	}
+	if yes && refusal == nil {
+		return nil
+	}
+
+	if err := cli.PrintResult(cmd, r, func(w io.Writer) { printRejoin(w, r) }); err != nil {
+		return err
+	}
+	return cmp.Or(refusal, errNotSure)
+}
+
+func printRejoin(w io.Writer, r offline.RejoinReport) {
+	line := func(format string, args ...any) { _, _ = fmt.Fprintf(w, format+"\n", args...) }
+	line("node        %s", r.Node)
+	if r.Cluster == "" {
+		line("cluster     none: this node is not a member")
+		return
+	}
+
+	line("cluster     %s", r.Cluster)
+	if h := r.Discards; h != nil {
+		line("discards    %d accounts, %d references, %d objects, balances of %s", h.Accounts, h.References, h.Objects, cli.FormatDollars(h.BalanceCents))
+	} else {
+		line("discards    unknown, because the state cannot be read: %s", cli.SanitizeForTerminal(r.Unreadable))
+	}
+
+	switch {
+	case r.Removed:
+		line("members     this node was removed from the cluster")
+	case len(r.Others) == 0:
+		line("members     this node is the only member")
+	default:
+		line("members     %d of the %d other members respond (%s)", r.Responding, len(r.Others), cli.SanitizeForTerminal(strings.Join(r.Others, ", ")))
+	}
+	if r.Original != "" {
+		line("            a node with the same ID is running at %s", cli.SanitizeForTerminal(r.Original))
+	}
+	if r.Successor != "" {
+		line("            the cluster has handed over to cluster %s", cli.SanitizeForTerminal(r.Successor))
+	}
 }
