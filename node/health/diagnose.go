@@ -73,7 +73,8 @@ func adaptAdvice(f *Finding, s situation) {
 			f.Do = "Free disk space first, see " + CodeLogFull + "."
 		case !s.has(CodeNodeDown): // a recovery would remove running members
 			f.Do = "No member is known to be down, so wait a minute for an election. If it persists, check the nodes' logs and disks, " +
-				"that they reach each other in both directions, and that at least one runs without --no-content."
+				"that they reach each other in both directions, and that at least one runs without --no-content. " +
+				"If you have copied one data directory over another, stop the node and copy it into an empty directory instead."
 		}
 		if s.has(CodeNoMargin) {
 			f.Meaning += " Coded content is served only while enough of its shards are reachable."
