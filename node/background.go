@@ -14,7 +14,7 @@ func (n *Node) startBackgroundLoops() {
 	raft, _ := n.view.Raft()
 	n.wg.Go(func() { n.proposer.Run(n.ctx) })
 	n.wg.Go(func() { n.cancelRequestsOnLeaderChange(n.ctx, raft) })
-	n.wg.Go(func() { periodic.Repeat(n.ctx, monitor.CheckEvery, n.fsm.Watch, n.monitor.CheckHealth) })
+	n.wg.Go(func() { periodic.Repeat(n.ctx, monitor.CheckEvery, n.fsm.Watch, n.checkHealth) })
 	n.wg.Go(func() { n.ballast.Run(n.ctx, n.store) })
 
 	// These work only for requests.
@@ -35,6 +35,11 @@ func (n *Node) startBackgroundLoops() {
 			n.startWorkLoops(raft)
 		}
 	})
+}
+
+func (n *Node) checkHealth(ctx context.Context) {
+	n.store.CheckWAL()
+	n.monitor.CheckHealth(ctx)
 }
 
 // becomeMember founds or joins a cluster, and reports whether it did.

@@ -35,6 +35,7 @@ type damage struct {
 // onBackgroundError is called by Pebble when a flush or a compaction has failed. Pebble retries both
 // without limit.
 func (s *Store) onBackgroundError(err error) {
+	s.wal.jobFailed.raise()
 	if n, ok := s.damage.mayLog(); ok {
 		s.logger.Error("database background work failed", "path", s.path, "err", err, "not_logged", n)
 	}

@@ -23,6 +23,12 @@ const (
 	storeStagingDir = "staging"
 )
 
+// Limits at which Pebble stalls writes.
+const (
+	memTablesMax = 4
+	sublevelsMax = 64 // of L0
+)
+
 func dbName(number int) string {
 	if number == 1 {
 		return storeDBDir
@@ -78,8 +84,8 @@ func pebbleOptions(s *Store) *pebble.Options {
 	o := &pebble.Options{
 		FS:                 blobFS{thriftyFS{pebbledb.ZeroAheadFS(pebbledb.OrderedFS(s.fs)), &s.space}, s.files},
 		FormatMajorVersion: storeFormat,
-		MemTableSize:       s.opts.MemTableBytes, MemTableStopWritesThreshold: 4,
-		L0CompactionThreshold: 32, L0StopWritesThreshold: 64, LBaseMaxBytes: 1 << 30, FlushSplitBytes: fileBytes,
+		MemTableSize:       s.opts.MemTableBytes, MemTableStopWritesThreshold: memTablesMax,
+		L0CompactionThreshold: 32, L0StopWritesThreshold: sublevelsMax, LBaseMaxBytes: 1 << 30, FlushSplitBytes: fileBytes,
 		CompactionConcurrencyRange: func() (int, int) { return 1, 2 },
 	}
 	// Only small blobs are compressed: the tables of large ones are written by blobTable. Pebble keeps
@@ -93,7 +99,7 @@ func pebbleOptions(s *Store) *pebble.Options {
 		o.Levels[i].IndexBlockSize = indexBytes
 		o.Levels[i].FilterPolicy = bloom.FilterPolicy(bloomBits)
 	}
-	log := pebbledb.Log{Logger: s.logger, Fatal: s.opts.OnFatal, Slow: s.opts.OnDiskSlow}
+	log := pebbledb.Log{Logger: s.logger, Fatal: s.onFatal, Slow: s.opts.OnDiskSlow}
 	o.Logger = log
 	o.EventListener = &pebble.EventListener{
 		BackgroundError: s.onBackgroundError,

@@ -2,6 +2,7 @@ package pebbledb
 
 import (
 	"errors"
+	"os"
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -33,6 +34,16 @@ func (o orderedFS) Create(name string, category vfs.DiskWriteCategory) (vfs.File
 		return nil, errors.Join(err, f.Close())
 	}
 	return f, nil
+}
+
+// ReuseForWrite implements vfs.FS. Pebble keeps obsolete WALs for reuse, and would end the process if one was deleted.
+// That would lose the writes that it still has in memory, if their WAL was deleted too.
+func (o orderedFS) ReuseForWrite(from, to string, category vfs.DiskWriteCategory) (vfs.File, error) {
+	f, err := o.FS.ReuseForWrite(from, to, category)
+	if errors.Is(err, os.ErrNotExist) {
+		return o.FS.Create(to, category)
+	}
+	return f, err
 }
 
 // Unwrap implements vfs.FS.
