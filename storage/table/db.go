@@ -312,8 +312,11 @@ func (d *DB) Sync() error {
 func (d *DB) Close() error {
 	d.life.Lock()
 	defer d.life.Unlock()
-	var err error
-	if !d.opts.ReadOnly {
+	if d.opts.ReadOnly {
+		return d.db.Close()
+	}
+	_, err := d.opts.FS.Stat(d.dir) // a flush would crash in Pebble if the directory was moved
+	if err == nil {
 		err = d.db.Flush()
 	}
 	return errors.Join(err, d.db.Close())
