@@ -34,8 +34,7 @@ func (n *Node) openStore(fs vfs.FS) (*blob.Store, error) {
 		if !n.view.HasPeers() {
 			return nil, &storage.Error{
 				Op: "node.openStore", Kind: storage.KindCorrupt, Err: err,
-				Text: "the blob store is damaged and there is no other node to fill a new one: restore " + corrupt.Path +
-					" from a backup, or move it away to start without its content",
+				Text: "the blob store is damaged and there is no other node to fill a new one: " + datadir.BlobStoreRemedy(corrupt.Path),
 			}
 		}
 		n.logger.Error("cannot open a blob database: moving it aside and refilling it from other nodes",

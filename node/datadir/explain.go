@@ -38,6 +38,14 @@ func (d *Dir) MetadataRemedy() string {
 		`If that fails, use "ringbin backup restore"`, d.Path(Raft))
 }
 
+// BlobStoreRemedy tells the operator what to do if a database of the blob store does not open, and no other node can fill
+// a new one.
+func BlobStoreRemedy(database string) string {
+	return fmt.Sprintf(`if files in %[1]s were moved or deleted, even empty ones, put them back. Otherwise move %[1]s out of the data directory, and keep it. `+
+		`The node then starts without the content in it, and "ringbin backup refill" copies that from a backup `+
+		`(docs/operate/troubleshooting.md#damaged-blob-store)`, database)
+}
+
 // quorumWithoutOne is the number of other members that can replace a node.
 const quorumWithoutOne = 2
 

@@ -86,6 +86,8 @@ type fsck struct {
 	// cutShort is set if listing the blob store stopped early because of damaged data.
 	cutShort bool
 	denied   bool // the current check has lacked a permission
+	// unopenable is the path of a database of the blob store that is too damaged to open.
+	unopenable string
 }
 
 // addProblem adds a line to the report and calls FsckOptions.Problem.
@@ -258,6 +260,9 @@ func (f *fsck) checkBlobs(ctx context.Context, fsm *meta.FSM) error {
 		FS: vfs.Default, Logger: f.o.Logger, ReadOnly: true, FreeFloorBytes: -1, Node: f.report.Node, DataDir: f.o.DataDir,
 		OnFatal: func(err error) { f.addProblem("blob store: %v", err) },
 	})
+	if corrupt, is := errors.AsType[*pebbledb.CorruptError](err); is {
+		f.unopenable = corrupt.Path
+	}
 	if err != nil {
 		f.addOpenFailure("blob store", err)
 		return nil

@@ -89,5 +89,8 @@ func (f *fsck) contentRemedy() string {
 	if len(f.d.Identity().OtherMembers()) > 0 {
 		return `start the node, which repairs damaged content from the other members when it reads or scrubs it, and run "ringbin doctor" for its drives`
 	}
+	if f.unopenable != "" {
+		return datadir.BlobStoreRemedy(f.unopenable)
+	}
 	return `start the node, and run "ringbin doctor". Damaged content needs "ringbin backup refill" (docs/operate/backup.md#recover-lost-content)`
 }
