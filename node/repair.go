@@ -31,6 +31,9 @@ func (n *Node) openStore(fs vfs.FS) (*blob.Store, error) {
 		if !ok {
 			return store, err
 		}
+		if !n.view.HasPeers() && blob.IsReplaceable(fs, dir) {
+			return n.replaceDatabase(fs, dir, corrupt)
+		}
 		if !n.view.HasPeers() {
 			return nil, &storage.Error{
 				Op: "node.openStore", Kind: storage.KindCorrupt, Err: err,
@@ -45,6 +48,20 @@ func (n *Node) openStore(fs vfs.FS) (*blob.Store, error) {
 		if err := blob.QuarantineDatabase(fs, corrupt); err != nil {
 			return nil, err
 		}
+	}
+	return n.tryOpenStore(fs, dir)
+}
+
+// replaceDatabase opens the blob store of a single node whose database lacks tables. The node copies the intact blobs to a
+// new database, and keeps the old one for as long as any content is lost.
+func (n *Node) replaceDatabase(fs vfs.FS, dir string, corrupt *pebbledb.CorruptError) (*blob.Store, error) {
+	n.logger.Error("files of a blob database are missing or truncated, so its intact blobs are copied to a new one: "+
+		`put the files back and restart the node, or run "ringbin backup refill"`, "path", corrupt.Path, "err", corrupt.Err)
+	if err := n.dir.UpdateIdentity(func(r *datadir.Identity) { r.Incarnation++ }); err != nil {
+		return nil, err
+	}
+	if err := blob.ReplaceDatabase(fs, dir); err != nil {
+		return nil, err
 	}
 	return n.tryOpenStore(fs, dir)
 }

@@ -86,7 +86,7 @@ type fsck struct {
 	// cutShort is set if listing the blob store stopped early because of damaged data.
 	cutShort bool
 	denied   bool // the current check has lacked a permission
-	// unopenable is the path of a database of the blob store that is too damaged to open.
+	// unopenable is the path of a database of the blob store that keeps a single node from starting.
 	unopenable string
 }
 
@@ -260,7 +260,7 @@ func (f *fsck) checkBlobs(ctx context.Context, fsm *meta.FSM) error {
 		FS: vfs.Default, Logger: f.o.Logger, ReadOnly: true, FreeFloorBytes: -1, Node: f.report.Node, DataDir: f.o.DataDir,
 		OnFatal: func(err error) { f.addProblem("blob store: %v", err) },
 	})
-	if corrupt, is := errors.AsType[*pebbledb.CorruptError](err); is {
+	if corrupt, is := errors.AsType[*pebbledb.CorruptError](err); is && !blob.IsReplaceable(vfs.Default, f.d.Path(datadir.Blobs)) {
 		f.unopenable = corrupt.Path
 	}
 	if err != nil {

@@ -3,6 +3,7 @@ package blob
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -58,16 +59,47 @@ func (s *Store) openReplacedDatabase(numbers []int) error {
 		return err
 	}
 	if len(numbers) > 0 {
-		o := s.opts
-		o.ReadOnly, o.CacheBytes, o.ExtraBlockBytes = true, memTableBytesMin, 0
-		old := newStore(s.dir, o)
-		if err := old.open(numbers[0]); err != nil {
+		if s.old, err = s.openAsReplaced(numbers[0]); err != nil {
 			return err
 		}
-		s.old = old
 	}
 	s.rebuilding.Store(s.old != nil || len(aside) > 0)
 	return nil
+}
+
+// openAsReplaced opens a database read-only, even if tables are missing or truncated. A read that needs such a table
+// fails like one of a corrupt block, so it never reports that a blob does not exist.
+func (s *Store) openAsReplaced(number int) (*Store, error) {
+	o := s.opts
+	o.ReadOnly, o.replaced, o.CacheBytes, o.ExtraBlockBytes = true, true, memTableBytesMin, 0
+	old := newStore(s.dir, o)
+	if err := old.open(number); err != nil {
+		return nil, err
+	}
+	return old, nil
+}
+
+// IsReplaceable reports whether a store that [Open] found corrupt would open after [ReplaceDatabase]. That is so
+// if it has one database, of which only tables are damaged. It changes nothing.
+func IsReplaceable(fs vfs.FS, dir string) bool {
+	names, err := fs.List(dir)
+	numbers := dbNumbers(names)
+	if err != nil || len(numbers) != 1 {
+		return false
+	}
+	old, err := newStore(dir, Options{FS: fs}.withDefaults()).openAsReplaced(numbers[0])
+	return err == nil && old.Close() == nil
+}
+
+// ReplaceDatabase creates the next database of a closed store, for which [IsReplaceable] must be true. As for
+// [QuarantineDatabase], the caller must first increment the node's incarnation number.
+func ReplaceDatabase(fs vfs.FS, dir string) error {
+	s := newStore(dir, Options{FS: fs}.withDefaults())
+	names, err := fs.List(dir)
+	if err == nil {
+		err = s.makeDatabase(slices.Max(dbNumbers(names)) + 1)
+	}
+	return storage.Wrap("blob.ReplaceDatabase", storage.KindInternal, err)
 }
 
 // acquireReplacedStore returns the store of the database that is being replaced, or nil. If there is one, the
