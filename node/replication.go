@@ -25,7 +25,7 @@ func (n *Node) buildReplication() {
 	hours, _ := replica.ParseHours(n.cfg.ScrubHours) // Config.validate has checked it
 	n.replicas = replica.New(replica.Options{
 		Owner: n.owner, Peers: n.peers, Placement: n.view.Placement(), Logger: n.logger,
-		Catalogue: n.listLiveCIDs, Form: n.fsm.Form, RingChanges: rebalancing{n.view, n.state}, BytesPerSecond: n.cfg.RebalanceRate,
+		Catalogue: n.listLiveCIDs, Unused: n.fsm.UnusedBlobs, Form: n.fsm.Form, RingChanges: rebalancing{n.view, n.state}, BytesPerSecond: n.cfg.RebalanceRate,
 		Standings: n.erasureStandings, Conditions: n.erasureConditions, CatchUp: n.reads.CatchUp, CollectEvery: n.cfg.CollectEvery,
 		ScrubEvery: n.cfg.ScrubEvery, ScrubHours: hours, RebuildKeep: n.cfg.RebuildKeep,
 	})

@@ -292,6 +292,31 @@ func (f *FSM) CodableContent(after *storage.CID, limit int, now int64) (forms []
 	return forms, err
 }
 
+// UnusedBlobs returns the blobs of content that has expired or was deleted, but that nodes may not erase yet. It examines
+// `limit` records, and returns the last of them as `next` unless it has reached the end.
+func (f *FSM) UnusedBlobs(after *storage.CID, limit int) (names []storage.CID, next *storage.CID, err error) {
+	from, s, now := []byte{tableBlobs}, f.state.Load(), f.Now()
+	if after != nil {
+		from = key(tableBlobs).cid(*after).byte(0)
+	}
+	err = f.view("UnusedBlobs", func(r table.Reader) {
+		table.ScanRange(r, from, []byte{tableBlobs + 1}, func(k, v []byte) bool {
+			cid, b := cidFromKey(k[1:]), table.Decode[blobRecord](k, v)
+			hasExpired := b.References > 0 && !b.isLiveAt(r, cid, now)
+			if !cid.Inline() && (hasExpired || b.Unreferenced != 0) {
+				names = append(names, s.formOf(cid, b).Blobs()...)
+			}
+
+			limit--
+			if limit == 0 {
+				next = &cid
+			}
+			return next == nil
+		})
+	})
+	return names, next, err
+}
+
 // StoredBlobs is like [FSM.Blobs], but returns the blobs that nodes must store: the replicas of replicated content, and
 // then the shards of coded content. That is the order of [storage.CID.Compare]. Content whose form changes during a
 // listing may be omitted, but its new form is reported through Options.OnCommitted.

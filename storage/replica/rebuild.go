@@ -138,7 +138,11 @@ func (p *pass) hasSiblingsOnOtherNodes(l *missingCopy) bool {
 func (p *pass) finishRebuild(st Status) error {
 	r, store := p.r, p.r.o.Owner.store
 	noRoom := p.noRoom.Load()
-	if p.mayRemoveReplaced(st) {
+	isUnusedSafe, err := p.saveUnusedContent()
+	if err != nil {
+		return err
+	}
+	if isUnusedSafe && p.mayRemoveReplaced(st) {
 		if st.Missing > 0 {
 			r.o.Logger.Warn("removing the corrupt database to free space: other nodes have a write quorum of each missing replica", "missing", st.Missing)
 		}

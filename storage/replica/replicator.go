@@ -20,6 +20,9 @@ type Options struct {
 	// Catalogue lists the CIDs of the cluster's stored blobs that are still in use, in the order of CID.Compare.
 	// It returns up to limit CIDs that come after the given one, or from the start if `after` is nil.
 	Catalogue func(after *storage.CID, limit int) ([]storage.CID, error)
+	// Unused lists the blobs that Catalogue omits but that may still return, among the next `limit` records. The listing
+	// is complete when `next` is nil. Unused may be nil.
+	Unused func(after *storage.CID, limit int) (names []storage.CID, next *storage.CID, err error)
 	// Form returns the form of the content that a blob belongs to. If it is nil, all content is replicated.
 	Form func(name storage.CID) (storage.Form, error)
 	// Standings returns, for each CID, the metadata that decides whether its copy may be erased.
