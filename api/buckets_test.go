@@ -154,7 +154,7 @@ func TestLocksOnPages(t *testing.T) {
 	b.put("a", "one")
 	b.put("a", "two")
 	old := b.ids("a")[1]
-	if a := b.fill(http.StatusBadRequest, versions, "do", "lock", "key", "a", "version", old, "until", "2001-02-03"); strings.Count(a.body, `value="2001-02-03"`) != 1 || !strings.Contains(a.body, "retention date must be in the future") {
+	if a := b.fill(http.StatusBadRequest, versions, "do", "lock", "key", "a", "version", old, "until", "2001-02-03"); strings.Count(a.body, `value="2001-02-03"`) != 1 || !strings.Contains(a.body, "date must be in the future, and at most 3650 days") {
 		t.Errorf("a date in the past: %s", a.body)
 	}
 	b.fill(http.StatusSeeOther, versions, "do", "lock", "key", "a", "version", old, "until", until, "final", "1")

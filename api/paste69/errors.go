@@ -38,7 +38,7 @@ var errorTexts = web.Messages{Codes: map[string]string{
 	errcode.ContentBlocked:    "This content is refused",
 	errcode.KeyRequestsClosed: "API key requests are closed on this server. Ask its operator for a key",
 	errcode.MailFailed:        "Failed to send verification email",
-	fetch.CodeFailed:          fetch.TextFailed,
+	errcode.FetchFailed:       fetch.TextFailed,
 	errcode.NoLeader:          textUnavailable,
 	errcode.IncompleteBody:    "Invalid request body",
 	errcode.EndpointNotFound:  "Not found",

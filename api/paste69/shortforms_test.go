@@ -126,14 +126,14 @@ func TestReadKeyRequest(t *testing.T) {
 		"no mail":        {sent: sent{body: "name=x"}, fault: "Email is required"},
 		"blank mail":     {sent: sent{body: "email=+"}, fault: "Email is required"},
 		"bad mail":       {sent: sent{body: "email=x"}, fault: "Invalid email"},
-		"header in mail": {sent: sent{body: "email=a@b.example%0d%0aBcc:c@d.example"}, fault: "Invalid email"},
+		"header in mail": {sent: sent{body: "email=a@b.example%0d%0aBcc:c@d.example"}, fault: `Invalid email: a single address, but the text names both "a@b.example" and "Bcc:c@d.example"`},
 		"long name":      {sent: sent{query: "email=a@b.example&name=" + strings.Repeat("x", 101)}, fault: "Invalid name"},
 		"blank name":     {sent: sent{query: "email=a@b.example&name=+%c2%a0"}, email: "a@b.example"},
 		"control":        {sent: sent{query: "email=a@b.example&name=x%0ay"}, name: "xy", email: "a@b.example"},
 	} {
 		got, email, err := readKeyRequest(tt.sent.request())
 		if got != tt.name || email != tt.email || textOf(err) != tt.fault {
-			t.Errorf("%s: %q %q %v", name, got, email, err)
+			t.Errorf("%s: %q %q %q", name, got, email, textOf(err))
 		}
 	}
 }

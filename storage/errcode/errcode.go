@@ -61,6 +61,7 @@ const (
 	ExpiryInvalid         = "expiry_invalid"
 	ExpiryNotFuture       = "expiry_not_future"
 	ExpiryTooLong         = "expiry_too_long"
+	FetchFailed           = "fetch_failed"
 	FilenameTaken         = "filename_taken"
 	FactsNeeded           = "facts_needed" // a policy tests facts of the request that the command lacks
 	ForeignWriters        = "foreign_writers"

@@ -23,6 +23,7 @@ import (
 	"ringbin/api/web/weburl"
 	"ringbin/node/fairshare"
 	"ringbin/storage"
+	"ringbin/storage/errcode"
 )
 
 // Limits of a fetch.
@@ -76,11 +77,8 @@ func New(o Options) *Fetcher {
 	return &Fetcher{o: o, slots: fairshare.New(fetchesMax, fetchesEach)}
 }
 
-// The code and the message of the error that this package reports for every failure.
-const (
-	CodeFailed = "fetch_failed"
-	TextFailed = "Failed to fetch URL"
-)
+// TextFailed is the message of the error that this package reports for every failure.
+const TextFailed = "Failed to fetch URL"
 
 // limitError describes what a URL must be to stay within a limit. It is the only cause that a client learns.
 type limitError string
@@ -91,9 +89,9 @@ func (e limitError) Error() string { return "the URL must be " + string(e) }
 // the error chain.
 func fetchFailedError(err error) error {
 	if want, isLimit := errors.AsType[limitError](err); isLimit {
-		return storage.Invalid("paste69", CodeFailed, "url", string(want))
+		return storage.Invalid("paste69", errcode.FetchFailed, "url", string(want))
 	}
-	return &storage.Error{Op: "paste69", Kind: storage.KindInvalid, Code: CodeFailed, Text: TextFailed, Err: errors.New(err.Error())}
+	return &storage.Error{Op: "paste69", Kind: storage.KindInvalid, Code: errcode.FetchFailed, Text: TextFailed, Err: errors.New(err.Error())}
 }
 
 // File is a fetched file.
