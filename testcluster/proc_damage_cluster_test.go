@@ -302,7 +302,7 @@ func TestDamagedShards(t *testing.T) {
 		status, _ := runTool(t, bin, "fsck", "--data-dir", p.Dir(0))
 		p.Start(0)
 		p.WaitReady()
-		if lost := countLosses(t, p, 0, key, balance); lost > 0 {
+		if lost := countLosses(t, p, key, balance); lost > 0 {
 			t.Errorf("%s: a read has failed", how)
 		}
 		fsck, serve = append(fsck, fmt.Sprint("status ", status)), append(serve, servesAll)

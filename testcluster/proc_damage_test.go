@@ -414,7 +414,7 @@ func (m *damagedMachine) takeOverDrive(t *testing.T) string {
 	}
 	m.p.Start(0)
 	defer m.p.Kill(0)
-	m.p.WaitFor("the drive's content", func() bool { return countLosses(t, m.p, 0, m.key, m.balance) == 0 })
+	m.p.WaitFor("the drive's content", func() bool { return countLosses(t, m.p, m.key, m.balance) == 0 })
 	return "serves without the drive, a takeover keeps all"
 }
 
@@ -434,7 +434,7 @@ func (m *damagedMachine) startAndRead(t *testing.T) (status int, message string,
 	wait.For(t, 30*time.Second, "the node to serve or exit", func() bool { return hasExited(0) || m.p.Ready(0) })
 
 	if status == 0 {
-		lost = countLosses(t, m.p, 0, m.key, m.balance)
+		lost = countLosses(t, m.p, m.key, m.balance)
 		var patience time.Duration
 		if lost > 0 {
 			patience = 3 * time.Second // a read may have made it stop
@@ -448,11 +448,11 @@ func (m *damagedMachine) startAndRead(t *testing.T) (status int, message string,
 	return status, log[max(0, strings.LastIndex(log, "ringbin: ")):], lost
 }
 
-// countLosses counts the acknowledged uploads, and the balance, that a node cannot return. Wrong ones fail the test.
-func countLosses(t *testing.T, p *processes.Cluster, at int, key string, balance int64) (lost int) {
+// countLosses counts the acknowledged uploads, and the balance, that the first node cannot return. Wrong ones fail the test.
+func countLosses(t *testing.T, p *processes.Cluster, key string, balance int64) (lost int) {
 	t.Helper()
 	for _, cid := range p.Acked() {
-		_, err := p.Client(at, "").Get(cid)
+		_, err := p.Client(0, "").Get(cid)
 		if errors.Is(err, client.ErrWrongContent) {
 			t.Errorf("I2: %v", err)
 		}
@@ -461,7 +461,7 @@ func countLosses(t *testing.T, p *processes.Cluster, at int, key string, balance
 		}
 	}
 
-	got, err := p.Client(at, key).Balance()
+	got, err := p.Client(0, key).Balance()
 	if err != nil {
 		return lost + 1
 	}

@@ -114,7 +114,7 @@ func (m *damagedMachine) refill(t *testing.T, backup string) {
 	m.p.Start(0)
 	m.p.WaitReady()
 	m.runAsOperator(t, "backup", "refill", backup)
-	if lost := countLosses(t, m.p, 0, m.key, m.balance); lost > 0 {
+	if lost := countLosses(t, m.p, m.key, m.balance); lost > 0 {
 		t.Fatalf("%d losses after the refill", lost)
 	}
 	m.p.Stop(0)

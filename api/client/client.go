@@ -293,10 +293,7 @@ func (c *Client) sendUntilAnswered(ctx context.Context, r Request, wasUnclear *b
 			return resp, nil
 		}
 		*wasUnclear = *wasUnclear || Unclear(err)
-		// A node's response, such as a lost quorum, explains more than the refused connection of another node.
-		if last == nil || ctx.Err() == nil && (isResponse(err) || !isResponse(last)) {
-			last = err
-		}
+		last = failureToReport(ctx, last, err)
 		asks, again := r.shouldRetry(err)
 		if !again {
 			return nil, err
@@ -325,6 +322,15 @@ func (c *Client) sendUntilAnswered(ctx context.Context, r Request, wasUnclear *b
 		case <-time.After(wait):
 		}
 	}
+}
+
+// failureToReport chooses between an earlier failure, which may be nil, and the latest. A node's response, such as a lost
+// quorum, explains more than the refused connection of another node.
+func failureToReport(ctx context.Context, earlier, latest error) error {
+	if earlier == nil || ctx.Err() == nil && (isResponse(latest) || !isResponse(earlier)) {
+		return latest
+	}
+	return earlier
 }
 
 // pauses is the backoff state of one request. It decides how long to wait between attempts.

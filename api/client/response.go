@@ -163,7 +163,7 @@ func (c *Client) awaitResponse(ctx context.Context, within time.Duration, w work
 		}
 	}
 	if ctx.Err() != nil {
-		return nil
+		return nil //nolint:nilerr // the request has ended, and reports its own result
 	}
 	return errNoResponse
 }

@@ -136,7 +136,7 @@ func (rep *RejoinReport) probeMembers(ctx context.Context, id datadir.Identity) 
 }
 
 // Refusal returns KindConflict if the node may have the only record of acknowledged writes.
-func (rep RejoinReport) Refusal() error {
+func (rep *RejoinReport) Refusal() error {
 	const (
 		unchanged = "nothing was changed, because "
 		orForce   = "If another cluster has replaced this one, or to discard this data permanently, copy the data directory and add --force"

@@ -172,7 +172,7 @@ func TestUnconfirmedMailIsNoSuccess(t *testing.T) {
 		if kind == "invitation" {
 			want = 0
 		}
-		if a := r.s.allowances.(*countedAllowances); a.left != 2 || a.returnedRequests != want {
+		if a, isCounted := r.s.allowances.(*countedAllowances); !isCounted || a.left != 2 || a.returnedRequests != want {
 			t.Errorf("%s: after the late failure, %d mails are left, and %d requests were returned", kind, a.left, a.returnedRequests)
 		}
 	}

@@ -86,11 +86,7 @@ to do before the upgrade. It needs the cluster secret to check the settings for 
 			}
 		}
 
-		query := healthQuery{"/healthz?test_drives=true", driveTestWithin} // public ports ignore the parameter
-		if *cached || ready {
-			query = healthQuery{"/healthz", examineWithin}
-		}
-
+		query := newHealthQuery(*cached || ready)
 		var all []examined
 		for _, u := range admins {
 			u = strings.TrimRight(u, "/")
@@ -113,19 +109,29 @@ to do before the upgrade. It needs the cluster secret to check the settings for 
 			all = append(all, diagnoseDataDir(dir, freeFloor))
 		}
 
-		found := 0
-		for _, e := range all {
-			if !ready || e.Status == "unavailable" || e.Status == "unreachable" {
-				found += len(e.Findings)
-			}
-		}
-
 		if err := cli.PrintResult(cmd, all, func(w io.Writer) { printDiagnoses(w, all) }); err != nil {
 			return err
 		}
-		return findingsError(all, found)
+		return findingsError(all, countFindings(all, ready))
 	}
 	return cmd
+}
+
+func newHealthQuery(isCached bool) healthQuery {
+	if isCached {
+		return healthQuery{"/healthz", examineWithin}
+	}
+	return healthQuery{"/healthz?test_drives=true", driveTestWithin} // public ports ignore the parameter
+}
+
+// countFindings counts all findings, or only those of the nodes that are not ready.
+func countFindings(all []examined, onlyUnready bool) (found int) {
+	for _, e := range all {
+		if !onlyUnready || e.Status == "unavailable" || e.Status == "unreachable" {
+			found += len(e.Findings)
+		}
+	}
+	return found
 }
 
 // findingsError returns the error of a run with `found` findings, or nil if there are none.
