@@ -75,7 +75,7 @@ var itemKinds = []itemKind{
 	{name: KindPaste, days: itemDays, setUp: setUpWithKey(`{"name":"test","api":"paste69"}`), create: (*owner).createPaste},
 	{name: KindLink, days: itemDays, setUp: setUpWithKey(`{"name":"test","api":"paste69"}`), create: (*owner).createLink},
 	{name: KindNote, days: itemDays, setUp: setUpWithKey(client.TokenRequestBody(0, "read", "write")), create: (*owner).createNote},
-	{name: KindBin, days: itemDays, setUp: setUpWithKey(`{"api":"jsonbin"}`), create: (*owner).createBin, remove: (*owner).deleteBin},
+	{name: KindBin, days: itemDays, setUp: (*owner).setUpMasterKey, create: (*owner).createBin, remove: (*owner).deleteBin},
 	{name: KindObject, days: itemDays, setUp: (*owner).setUpBucket, create: (*owner).createObject, remove: (*owner).allVersionsRemoved},
 }
 
@@ -163,6 +163,20 @@ func setUpWithKey(request string) func(*owner) error {
 		k, err := o.makeKey(o.w.factory.OperatorToken(), "/api/admin/accounts/"+o.me.id+"/apikeys", request)
 		o.apiKey = k.Key
 		return err
+	}
+}
+
+// setUpMasterKey creates a JSONBin master key. A try that got no response can still take effect and replace that key,
+// so the owner then begins again with a new account.
+func (o *owner) setUpMasterKey() error {
+	create := setUpWithKey(`{"api":"jsonbin"}`)
+	for {
+		if err := create(o); err != nil || !o.late {
+			return err
+		}
+		if err := o.newAccount(); err != nil {
+			return err
+		}
 	}
 }
 

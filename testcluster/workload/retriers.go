@@ -15,11 +15,9 @@ const (
 	sampleEvery      = 8 // one item in so many is compared with its text at the end
 )
 
-// The requests that create a retrier's keys.
-const (
-	pasteKeyRequest = `{"name":"test","api":"paste69","rate_limit_per_minute":0}`
-	binKeyRequest   = `{"api":"jsonbin"}`
-)
+// The requests that create a retrier's keys. JSONBin gets the account's own key, because over a breaking link, an
+// abandoned request for a master key can arrive late and replace the key that its retry has returned.
+const pasteKeyRequest = `{"name":"test","api":"paste69","rate_limit_per_minute":0}`
 
 var noteKeyRequest = client.TokenRequestBody(0, "read", "write")
 
@@ -27,17 +25,18 @@ var noteKeyRequest = client.TokenRequestBody(0, "read", "write")
 type retriedWrite struct {
 	keyRequest string                                    // "": the account's own key
 	do         func(o *owner, text string) (item, error) // the item is zero if it must not be read
+	recordsAck bool                                      // do itself records the acknowledgement
 }
 
 var retriedWrites = []retriedWrite{
-	{do: permanent((*owner).createUpload)},
-	{do: func(o *owner, _ string) (item, error) { return item{}, o.extendRetention() }},
+	{do: permanent((*owner).createUpload), recordsAck: true},
+	{do: func(o *owner, _ string) (item, error) { return item{}, o.extendRetention() }, recordsAck: true},
 	{keyRequest: pasteKeyRequest, do: permanent((*owner).createPaste)},
 	{keyRequest: pasteKeyRequest, do: permanent((*owner).createLink)},
 	{keyRequest: noteKeyRequest, do: permanent((*owner).createNote)},
 	{keyRequest: noteKeyRequest, do: (*owner).createSecret},
-	{keyRequest: binKeyRequest, do: permanent((*owner).createBin)},
-	{keyRequest: binKeyRequest, do: (*owner).createPatchedBin},
+	{do: permanent((*owner).createBin)},
+	{do: (*owner).createPatchedBin},
 }
 
 func permanent(create func(*owner, string, bool) (item, error)) func(*owner, string) (item, error) {
@@ -103,7 +102,7 @@ func (r *retrier) write(retried *atomic.Int64) error {
 	}
 	retried.Add(r.resent - resent)
 
-	if kind.keyRequest != "" { // HashBin's operations count themselves
+	if !kind.recordsAck {
 		r.w.recordWriteAck()
 	}
 	if it.path != "" && r.r.IntN(sampleEvery) == 0 {
