@@ -19,8 +19,7 @@ func TestRefusalsNameTheirLimit(t *testing.T) {
 		"SlowDown: Too many requests: this key has used its allowance of 60. Try": {Kind: storage.KindRateLimited, Code: errcode.RateLimited, Details: limit(60), RetryAfter: time.Second},
 		"EntityTooLarge: The body is larger than the limit of 500 bytes":          {Kind: storage.KindTooLarge, Code: errcode.PayloadTooLarge, Details: map[string]any{"max_bytes": 500}},
 		"InvalidRetentionPeriod: The default retention must be between 1 and 30":  {Kind: storage.KindInvalid, Code: errcode.RetentionDays, Details: map[string]any{"days": 30}},
-		"SlowDown: The server has reached its limit of 100000 unconfirmed key":    {Op: "meta.RequestKey", Kind: storage.KindRateLimited, Code: errcode.RateLimited},
-		"SlowDown: The server has reached its limit of 100000 unconfirmed":        {Op: "meta.RequestLogin", Kind: storage.KindRateLimited, Code: errcode.RateLimited},
+		"SlowDown: The server has reached its limit of 100000 unconfirmed key":    {Kind: storage.KindRateLimited, Code: errcode.RateLimited, Details: map[string]any{"max_pending_links": 100_000}},
 		"InvalidRequest: The request was refused: newer code":                     {Kind: storage.KindInvalid, Code: "newer_code"},
 	} {
 		if r := errorResponseFor(e); !strings.HasPrefix(r.code+": "+r.text, want) {

@@ -170,10 +170,24 @@ func (t *tx) storeKeyRequest(r KeyRequest, tentative bool) {
 
 	_, taken := keyRequests.Get(t, string(r.Token[:]))
 	refuseIf(taken, storage.KindConflict, errcode.IDTaken)
-	refuseIf(byVisitor && t.counts.KeyRequests >= PendingLinksMax, storage.KindRateLimited, errcode.RateLimited)
+	if byVisitor {
+		t.requireRoomForLink()
+	}
 
 	r.Created = t.nowInWholeSeconds()
 	keyRequests.put(t, r)
+}
+
+func (t *tx) requireRoomForLink() {
+	if t.counts.KeyRequests < PendingLinksMax {
+		return
+	}
+
+	var details map[string]any
+	if t.level() >= Level8 { // a refusal is stored, so that of an earlier level cannot change
+		details = map[string]any{"max_pending_links": int64(PendingLinksMax)}
+	}
+	refuse(storage.KindRateLimited, errcode.RateLimited, details)
 }
 
 // linksInSlot returns the stored links with the address and purpose of r, the oldest first.

@@ -141,8 +141,14 @@ func TestKeyRequestsRefuse(t *testing.T) {
 		x.counts.KeyRequests = PendingLinksMax
 		x.storeClockAndCounts()
 	})
-	w.refused(none, w.request("carol@example.org", 3), storage.KindRateLimited, "rate_limited")
+	details := w.refused(none, w.request("carol@example.org", 3), storage.KindRateLimited, "rate_limited")
+	equal(t, "details of a released level", len(details), 0)
 	w.must(w.request("ann@example.org", 3)) // it replaces a request, so it needs no more room
+
+	w.must(w.raise(Level8))
+	w.must(Tick{}) // the first entry at a level may store more
+	details = w.refused(none, w.request("carol@example.org", 4), storage.KindRateLimited, "rate_limited")
+	equal(t, "details", details, map[string]any{"max_pending_links": int64(PendingLinksMax)})
 }
 
 // TestOpenKey checks that a key in mode open has its own account, whose e-mail

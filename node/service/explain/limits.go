@@ -76,8 +76,8 @@ func rateLimit(e *storage.Error) string {
 	scope, _ := e.Details["scope"].(string)
 	wait := max(e.RetryAfter.Round(time.Second), time.Second)
 	switch {
-	case e.Op == "meta.RequestKey" || e.Op == "meta.RequestLogin":
-		return fmt.Sprintf("The server has reached its limit of %d unconfirmed key requests and login links. Try again later, or ask the operator", meta.PendingLinksMax)
+	case e.Details["max_pending_links"] != nil:
+		return fmt.Sprintf("The server has reached its limit of %v unconfirmed key requests and login links. Try again later, or ask the operator", e.Details["max_pending_links"])
 	case e.Details["reason"] != nil:
 		return fmt.Sprintf("Too many requests: the limit is %v concurrent requests. Send fewer at a time", e.Details["limit"])
 	case e.Details["limit_per_minute"] != nil:
