@@ -329,7 +329,7 @@ func (c *call) updateBin() error {
 		return err
 	})
 	if first != nil {
-		made = meta.BinUpdate{Bin: meta.Bin{ID: id, Private: first.Private, Revision: first.Revision}, Version: first.Version}
+		made = replayedUpdate(id, first)
 	}
 	return c.respondToUpdate(record, made, err)
 }

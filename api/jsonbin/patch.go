@@ -7,6 +7,7 @@ import (
 	"ringbin/api/web"
 	"ringbin/node/fairshare"
 	"ringbin/node/service/bins"
+	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -54,7 +55,7 @@ func (c *call) patchBin() error {
 		return err
 	})
 	if first != nil {
-		made, err = c.readPatchedBin(b.ID, first.Version)
+		made, err = c.readPatchedBin(b.ID, first)
 	}
 	return c.respondToUpdate(made.record, made.update, err)
 }
@@ -135,8 +136,9 @@ func (c *call) tryPatch(p *bins.Patch, changes *mergepatch.Patch, size int) (mad
 	return made, err
 }
 
-// readPatchedBin returns the bin as it is now, for the retry of a patch, whose record is not kept for it.
-func (c *call) readPatchedBin(id string, version int64) (patchedBin, error) {
+// readPatchedBin returns the result for the retry of a patch. The first record is not kept, so it has the newest. The
+// revision is the first one, because a client that merges its own copy would otherwise overwrite later writes with If-Match.
+func (c *call) readPatchedBin(id string, first *state.Replay) (patchedBin, error) {
 	ctx := c.r.Context()
 	latest, err := c.s.Bins.LatestForPatch(ctx, c.caller, id)
 	if err != nil {
@@ -146,5 +148,5 @@ func (c *call) readPatchedBin(id string, version int64) (patchedBin, error) {
 		return patchedBin{}, err
 	}
 	record, err := c.s.Bins.BinRecord(ctx, latest)
-	return patchedBin{record, meta.BinUpdate{Bin: latest.Bin, Version: version}}, err
+	return patchedBin{record, replayedUpdate(id, first)}, err
 }

@@ -53,3 +53,8 @@ func (c *call) replayedBin(first *state.Replay, name, collection string) meta.Bi
 		Private: first.Private, Revision: first.Revision, Created: first.Created,
 	}
 }
+
+// replayedUpdate returns the update that an earlier request has made.
+func replayedUpdate(id string, first *state.Replay) meta.BinUpdate {
+	return meta.BinUpdate{Bin: meta.Bin{ID: id, Private: first.Private, Revision: first.Revision}, Version: first.Version}
+}
