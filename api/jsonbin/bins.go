@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"iter"
 	"strings"
-	"time"
 
 	"ringbin/api/jsonbin/internal/jsonpath"
 	"ringbin/api/web"
@@ -230,9 +229,6 @@ func (c *call) authorizeOwnerRead(b meta.Bin) error {
 	return c.authenticateIfKeySent(b, "")
 }
 
-// pathTimeMax is how long the evaluation of one JSONPath may take.
-const pathTimeMax = time.Second
-
 // respondWithRecordOrMatches responds with a record. If path is not nil, it responds with the list of JSONPath matches
 // instead. It adds the bin's metadata unless the client declined it. With metadata, the list appears
 // twice, as "record" and as "records", because some clients read one name and some the other.
@@ -262,7 +258,7 @@ func (c *call) findPathMatches(path *jsonpath.Path, record []byte) ([][]byte, er
 		if !m.Add(path.PatternMemory) {
 			return nil, jsonpath.ErrPath // Load discards it
 		}
-		ctx, cancel := context.WithTimeout(c.r.Context(), pathTimeMax)
+		ctx, cancel := context.WithTimeout(c.r.Context(), jsonpath.TimeMax)
 		defer cancel()
 		return path.Find(ctx, record, func(size int64) error {
 			if !m.Add(size) {

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
@@ -14,6 +15,9 @@ import (
 
 // OneEscapedValue describes a valid query parameter in an error.
 const OneEscapedValue = "one value, with %25 for a percent sign"
+
+// queryParametersMax is the limit of url.ParseQuery, which does not export it.
+const queryParametersMax = 10_000
 
 // checkQuery returns KindInvalid (invalid_parameter) for a write whose query URL.Query would not return whole. Paste69
 // and PasteWizard define a stray % in a value as an ordinary character, so for them checkQuery escapes it instead.
@@ -38,7 +42,7 @@ func checkQuery(r *http.Request, api string) error {
 	whole := *r.URL
 	whole.RawQuery = escapeStrayCharacters(whole.RawQuery)
 	if _, err := url.ParseQuery(whole.RawQuery); err != nil {
-		return malformedQueryError(op, "The query has more than 10000 parameters, so nothing was changed: send only those that the request needs")
+		return malformedQueryError(op, fmt.Sprintf("The query has more than %d parameters, so nothing was changed: send only those that the request needs", queryParametersMax))
 	}
 	r.URL = &whole
 	return nil

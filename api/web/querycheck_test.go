@@ -12,7 +12,7 @@ import (
 func TestWriteLosesNoQueryParameter(t *testing.T) {
 	t.Parallel()
 	const refused = "refused"
-	crowd := strings.Repeat("x=1&", 10_000)
+	crowd := strings.Repeat("x=1&", queryParametersMax)
 	for _, c := range []struct{ api, method, query, want string }{
 		{"hashbin", "POST", "limit=1%25", "1%"},
 		{"hashbin", "POST", "limit=1;2", "1;2"},

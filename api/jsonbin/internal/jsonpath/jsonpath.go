@@ -11,8 +11,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"slices"
+	"time"
 
 	"ringbin/api/web/rawjson"
 )
@@ -25,6 +27,17 @@ const (
 	// limited to resultFactor times the record's size, or resultFree bytes if that is more.
 	resultFactor = 8
 	resultFree   = 64 << 10
+)
+
+// TimeMax is how long the caller's context should let one evaluation run.
+const TimeMax = time.Second
+
+// The reasons for which an evaluation ends at a limit.
+var (
+	errTimeout     = pathError(fmt.Sprintf("the query takes too long: the limit is %v. Select less", TimeMax))
+	errManyValues  = pathError(fmt.Sprintf("the query visits too many values: the limit is %d. Select less", nodesMax))
+	errLargeResult = pathError(fmt.Sprintf("the result is too large: the limit is %d times the record's size, or %d KiB. Select less", resultFactor, resultFree>>10))
+	errLongText    = pathError(fmt.Sprintf("a filter builds a text that is too long: the limit is %d MiB", textMax>>20))
 )
 
 // Units in which an evaluation counts and reserves its memory, in bytes.
@@ -86,7 +99,7 @@ type walk struct {
 // intervals. It reports whether the evaluation may continue.
 func (w *walk) chargeBytes(bytes int) bool {
 	if !w.meter.ChargeBytes(bytes) {
-		w.fail("the query takes too long: the limit is one second. Select less")
+		w.fail(errTimeout)
 	}
 	return w.err == nil
 }
@@ -140,7 +153,7 @@ func (w *walk) orderedChildren(n *node) []child {
 	for c := range w.scanChildren(n.text) {
 		w.nodes++
 		if w.nodes > nodesMax {
-			w.fail("the query visits too many values: the limit is a million. Select less")
+			w.fail(errManyValues)
 		}
 		w.reserveValue()
 
@@ -182,7 +195,7 @@ func (w *walk) applySteps(value []byte, steps []step) {
 		w.found = appendDoubling(w.found, value)
 		w.left -= len(value) + 1
 		if w.left < 0 {
-			w.fail("the result is too large: the limit is eight times the record's size, or 64 KiB. Select less")
+			w.fail(errLargeResult)
 		}
 		return
 	}

@@ -24,7 +24,6 @@ type regexpCost struct{ parsing, size int }
 const (
 	errNoExpression pathError = "the filter is not a JavaScript expression"
 	errScript       pathError = "a filter can only use @, $, fields, literals and operators"
-	errLongText     pathError = "a filter builds a text that is too long: the limit is 1 MiB"
 	errCall         pathError = "the only call that a filter can make is /pattern/.test(value)"
 )
 
