@@ -4129,6 +4129,7 @@ components:
         refund_id: {type: string, minLength: 1, description: "Identifies one of several parts, each of which is taken once"}
         amount_cents: {type: integer, format: int64, minimum: 1, description: "Default: what remains of the deposit"}
         up_to_balance: {type: boolean, default: false, description: "Take less if the balance is lower. An empty balance still fails with deposit_spent"}
+        max_cents: {type: integer, format: int64, minimum: 1, description: "With up_to_balance, the most to take. The request still counts as done, so a repetition takes no more"}
     PaymentTokenWish:
       type: object
       additionalProperties: false

@@ -94,13 +94,13 @@ func (d *dialect) deposit(w http.ResponseWriter, r *http.Request, p httprouter.P
 }
 
 func (d *dialect) reverseDeposit(w http.ResponseWriter, r *http.Request, p httprouter.Params, c accounts.Caller) error {
-	in, err := readStrictObject(r, "reference", "refund_id", "amount_cents", "up_to_balance")
+	in, err := readStrictObject(r, "reference", "refund_id", "amount_cents", "up_to_balance", "max_cents")
 	if err != nil {
 		return err
 	}
 	reversal := accounts.NewReversal{
 		Account: p.ByName("id"), AmountCents: in.IntMember("amount_cents"), UpToBalance: rest.ValueOr(in.BoolMember("up_to_balance"), false),
-		RefundID: in.StringMember("refund_id"),
+		RefundID: in.StringMember("refund_id"), MaxCents: in.IntMember("max_cents"),
 	}
 	reversal.Reference, err = requiredMember("admin.reverseDeposit", in, in.StringMember("reference"), "reference")
 	if err != nil {

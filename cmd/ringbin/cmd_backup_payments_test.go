@@ -25,6 +25,8 @@ func TestRestoreListsPaymentsToRepeat(t *testing.T) { //nolint:paralleltest // w
 	r.must("backup", "create", saved)
 	moment := strings.TrimSuffix(filepath.Base(firstManifestIn(t, saved)), ".json")
 
+	key := r.must("key", "create", "--account="+account, "--name=k")
+	ringbin(t, strings.Repeat("costs a cent ", 10), "put", "-", "--name=a.txt", "--url=http://"+r.Addr(0), "--key="+key)
 	later := []string{
 		"reverse ACCOUNT --reference ch_1 --amount-cents 700 --refund-id re_2",
 		"reverse ACCOUNT --reference ch_1 --amount-cents 700 --refund-id re_1",
@@ -32,6 +34,8 @@ func TestRestoreListsPaymentsToRepeat(t *testing.T) { //nolint:paralleltest // w
 		"reverse ACCOUNT --reference ch_3 --amount-cents 100",
 		"reverse ACCOUNT --reference ch_3 --up-to-balance",
 		"deposit ACCOUNT --reference ch_2 --amount-cents 50",
+		"reverse ACCOUNT --reference ch_1",
+		"reverse ACCOUNT --reference ch_2 --up-to-balance",
 	}
 	for _, request := range later {
 		pay(request)
@@ -48,7 +52,8 @@ func TestRestoreListsPaymentsToRepeat(t *testing.T) { //nolint:paralleltest // w
 	}
 	want := slices.Clone(later)
 	want[4] = "reverse ACCOUNT --reference ch_3" // the balance has covered it
-	if !slices.Equal(listed, want) || strings.Contains(out, "with reference") {
+	want[7] += " --max-cents 49"                 // the restore returns the upload's cent
+	if !slices.Equal(listed, want) {
 		t.Fatalf("want the commands %q in:\n%s", want, out)
 	}
 
@@ -64,8 +69,8 @@ func TestRestoreListsPaymentsToRepeat(t *testing.T) { //nolint:paralleltest // w
 	if got := pay(later[0] + " --output=json"); !strings.Contains(got, `"re_2"`) {
 		t.Errorf("the response lacks the refund id: %s", got)
 	}
-	if got := pay("deposit ACCOUNT --reference probe --amount-cents 1"); !strings.HasSuffix(got, "$6.51") {
-		t.Errorf("the balance must have been $6.50: %s", got)
+	if got := pay("deposit ACCOUNT --reference probe --amount-cents 1"); !strings.HasSuffix(got, "$0.02") {
+		t.Errorf("the balance must have been $0.01: %s", got)
 	}
 }
 

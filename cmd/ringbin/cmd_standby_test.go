@@ -186,6 +186,7 @@ func TestStandbySwitchesAndReturns(t *testing.T) { //nolint:paralleltest // a wh
 	s.follow("b", "--reuse")()
 	s.expect(exitcode.Usage, "s3://journal/last", "standby", "reclaim", s.dataDir("b"))
 	s.expect(exitcode.Usage, "500 cents for "+s.account+`, with reference "inv-late"`, "standby", "reclaim", s.dataDir("b"))
+	s.expect(exitcode.Usage, "repeat    ringbin account deposit "+s.account+" --reference inv-late --amount-cents 500\n", "standby", "reclaim", s.dataDir("b"))
 	s.target, s.access = filepath.Join(s.dir, "b"), []string{s.secret}
 	s.importsBucket(0, "", "journal", "--as=found", "--prefix=last")
 	s.expect(0, banned+" was taken down later", "account", "export", t.TempDir(), "--from-backup="+s.target, "--account="+s.account)

@@ -8,7 +8,7 @@ import (
 	"ringbin/storage/meta"
 )
 
-// LaterPayment is a request that repeats a deposit or a reversal which a Point lacks. It has the terms of the original
+// LaterPayment is a request that repeats a deposit or a reversal which a state lacks. It has the terms of the original
 // request and not its result, so that the cluster recognizes that request if a payment script sends it again.
 type LaterPayment struct {
 	Account     string    `json:"account"`
@@ -17,16 +17,13 @@ type LaterPayment struct {
 	AmountCents int64     `json:"amount_cents,omitempty"` // 0: what remains of the deposit
 	RefundID    string    `json:"refund_id,omitempty"`
 	UpToBalance bool      `json:"up_to_balance,omitempty"`
+	MaxCents    int64     `json:"max_cents,omitempty"` // what UpToBalance took; the restored balance lacks later charges
 	Time        time.Time `json:"time"`
 	// AccountMissing is set if the account was created after the Point.
 	AccountMissing bool `json:"account_missing,omitempty"`
 
 	index uint64 // of its log entry
 }
-
-// implicitRefundID is what the ledger records for a reversal without an id and an amount that follows another one
-// without an id.
-const implicitRefundID = "remainder"
 
 // addLaterPayments adds the payments that only a later state has to the point, in their original order.
 func (p *pastState) addLaterPayments(later *meta.FSM) error {
@@ -40,17 +37,12 @@ func (p *pastState) addLaterPayments(later *meta.FSM) error {
 		listed[payment.identity()] = true
 	}
 
-	for _, m := range missing {
-		deposit, _, err := later.DepositByReference(m.Account, m.Reference) // each reversal has a deposit
-		if err != nil {
-			return err
-		}
-		_, exists, err := p.fsm.Account(m.Account)
+	for _, payment := range RequestsFor(missing) {
+		_, exists, err := p.fsm.Account(payment.Account)
 		if err != nil {
 			return err
 		}
 
-		payment := requestFor(m, deposit)
 		payment.AccountMissing = !exists
 		if !listed[payment.identity()] {
 			p.point.Payments = append(p.point.Payments, payment)
@@ -61,23 +53,25 @@ func (p *pastState) addLaterPayments(later *meta.FSM) error {
 	return nil
 }
 
-// requestFor returns the request that has made a deposit or one of its reversals.
-func requestFor(m meta.Payment, deposit meta.PastDeposit) LaterPayment {
-	r := LaterPayment{Account: m.Account, Reference: m.Reference, Reversal: m.Cents < 0}
-	if !r.Reversal {
-		r.AmountCents, r.Time, r.index = deposit.AmountCents, toTime(deposit.Time), deposit.Index
-		return r
+// RequestsFor returns the requests that repeat payments, in their original order.
+func RequestsFor(payments []meta.Payment) []LaterPayment {
+	requests := make([]LaterPayment, len(payments))
+	for i, m := range payments {
+		requests[i] = requestFor(m)
 	}
+	slices.SortStableFunc(requests, compareOriginalOrder)
+	return requests
+}
 
-	at := slices.IndexFunc(deposit.Reversals, func(e meta.Entry) bool { return e.RefundID == m.RefundID })
-	e := deposit.Reversals[at]
-	r.Time, r.index = toTime(e.Time), e.Index
-	r.UpToBalance = e.RequestedCents > e.AmountCents
+// requestFor returns the request that has made a deposit or a reversal.
+func requestFor(m meta.Payment) LaterPayment {
+	e := m.Entry
+	r := LaterPayment{Account: m.Account, Reversal: m.Cents < 0, Reference: m.Reference, RefundID: m.RefundID, Time: toTime(e.Time), index: e.Index}
 	if !e.Remainder {
 		r.AmountCents = max(e.RequestedCents, e.AmountCents)
 	}
-	if hadNoID := e.Remainder && e.RefundID == implicitRefundID; !hadNoID {
-		r.RefundID = e.RefundID
+	if e.RequestedCents > e.AmountCents {
+		r.UpToBalance, r.MaxCents = true, e.AmountCents
 	}
 	return r
 }

@@ -6,22 +6,13 @@ import (
 	"ringbin/storage/meta"
 )
 
-// TestRequestForPartlyCoveredReversal checks that the request asks for what the original did, and not for what it got.
+// TestRequestForPartlyCoveredReversal checks that the request asks for what the original did, and takes only what it got.
 func TestRequestForPartlyCoveredReversal(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct {
-		entry meta.Entry
-		cents int64
-		id    string
-	}{
-		{meta.Entry{RefundID: "re_1"}, 700, "re_1"},
-		{meta.Entry{RefundID: "re_1", Remainder: true}, 0, "re_1"},
-		{meta.Entry{RefundID: implicitRefundID, Remainder: true}, 0, ""},
-	} {
-		c.entry.AmountCents, c.entry.RequestedCents = 300, 700
-		got := requestFor(meta.Payment{Cents: -300, RefundID: c.entry.RefundID}, meta.PastDeposit{Reversals: []meta.Entry{c.entry}})
-		if !got.Reversal || !got.UpToBalance || got.AmountCents != c.cents || got.RefundID != c.id {
-			t.Errorf("%+v: %+v", c.entry, got)
+	for remainder, cents := range map[bool]int64{false: 700, true: 0} {
+		got := requestFor(meta.Payment{Cents: -300, Entry: meta.Entry{AmountCents: 300, RequestedCents: 700, Remainder: remainder}})
+		if !got.Reversal || !got.UpToBalance || got.AmountCents != cents || got.MaxCents != 300 {
+			t.Errorf("remainder %t: %+v", remainder, got)
 		}
 	}
 }

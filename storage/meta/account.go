@@ -88,7 +88,7 @@ type CreateAccount struct {
 func (t *tx) createAccount(_ Header, c CreateAccount) Account {
 	t.requireEmailFree(c.Email, "")
 	t.requireAccountIDUnused(c.ID)
-	refuseInvalidIf(c.BalanceCents < 0 || c.BalanceCents > balanceMax, "balance_cents", "0 to 2^53-1")
+	refuseInvalidIf(c.BalanceCents < 0 || c.BalanceCents > BalanceMax, "balance_cents", "0 to 2^53-1")
 	a := Account{ID: c.ID, Email: c.Email, Name: c.Name, Created: t.now.Date}
 	if c.BalanceCents > 0 {
 		e := Entry{

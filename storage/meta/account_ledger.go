@@ -27,7 +27,7 @@ type Entry struct {
 
 	// Token is the name of the [PaymentToken] that recorded a deposit or a reversal, if any. From Level7 on.
 	Token string `cbor:"20,keyasint,omitempty"`
-	// RequestedCents is what a reversal asked for, which exceeds AmountCents if the balance was lower.
+	// RequestedCents is what a reversal asked for, which exceeds AmountCents if the balance or its MaxCents was lower.
 	RequestedCents int64 `cbor:"21,keyasint,omitempty"`
 	// Renewal marks an extension that an automatic renewal made. From Level8 on.
 	Renewal bool `cbor:"22,keyasint,omitempty"`
@@ -55,9 +55,9 @@ const (
 
 func customerLedgerAccount(account string) string { return "customer:" + account }
 
-// balanceMax is the highest balance of an account in cents. It is the largest integer
+// BalanceMax is the highest balance of an account in cents. It is the largest integer
 // that every JSON reader represents exactly.
-const balanceMax = 1<<53 - 1
+const BalanceMax = 1<<53 - 1
 
 // postLedgerEntry writes a ledger entry and updates a.BalanceCents. The caller must write the account. postLedgerEntry
 // refuses an entry whose id is taken; all other checks are up to the caller. It returns the entry as stored.
@@ -70,7 +70,7 @@ func (t *tx) postLedgerEntry(a *Account, e Entry) Entry {
 	default:
 		table.AbortOnError(fmt.Errorf("entry %s moves nothing of %s", e.ID, a.ID))
 	}
-	if e.AmountCents <= 0 || a.BalanceCents < 0 || a.BalanceCents > balanceMax {
+	if e.AmountCents <= 0 || a.BalanceCents < 0 || a.BalanceCents > BalanceMax {
 		table.AbortOnError(fmt.Errorf("entry %s of %d cents leaves %d", e.ID, e.AmountCents, a.BalanceCents)) // I6
 	}
 	id := key(tableEntries).str(e.ID)
@@ -174,7 +174,7 @@ func (t *tx) deposit(_ Header, c Deposit) DepositResult {
 		return handleDuplicateDeposit(c, first)
 	}
 	a := t.requireLiveAccount(c.Account)
-	refuseInvalidIf(c.AmountCents > balanceMax-a.BalanceCents, "amount_cents", "a balance is at most 2^53-1 cents")
+	refuseInvalidIf(c.AmountCents > BalanceMax-a.BalanceCents, "amount_cents", "a balance is at most 2^53-1 cents")
 	if t.level() >= Level7 { // reversals make room in the balance, but not in the total
 		refuseInvalidIf(c.AmountCents > math.MaxInt64-a.DepositedCents, "amount_cents", "an account's deposits add up to at most 2^63-1 cents")
 	}

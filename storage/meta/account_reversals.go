@@ -16,6 +16,14 @@ const refundsMax = 1000
 // remainderID is the RefundID of a reversal that has none, and takes what an earlier one without an id has left.
 const remainderID = "remainder"
 
+// GivenRefundID returns the RefundID of the command that made a reversal, which is "" if the ledger chose the entry's.
+func (e Entry) GivenRefundID() string {
+	if e.Remainder && e.RefundID == remainderID {
+		return ""
+	}
+	return e.RefundID
+}
+
 // ReverseDeposit takes back a deposit or a part of it, once for each RefundID, and never more than the deposit in all. The
 // deposit stays in the ledger, so its Reference is never credited again. Applying it returns a [Reversal].
 type ReverseDeposit struct {
@@ -26,10 +34,12 @@ type ReverseDeposit struct {
 	UpToBalance bool     `cbor:"5,keyasint,omitempty"` // take less if the balance is lower, instead of refusing
 	Token       [32]byte `cbor:"6,keyasint,omitzero"`  // Hash of the sender's [PaymentToken]; zero for the operator
 	RefundID    string   `cbor:"7,keyasint,omitempty"` // tells the parts of one deposit apart. From Level8 on
+	// MaxCents makes UpToBalance take no more than this, whatever the balance is. 0: no limit. From Level8 on.
+	MaxCents int64 `cbor:"8,keyasint,omitempty"`
 }
 
 func (c ReverseDeposit) requiredLevel() Level {
-	if c.RefundID != "" {
+	if c.RefundID != "" || c.MaxCents != 0 {
 		return Level8
 	}
 	return Level7
@@ -52,6 +62,7 @@ func (t *tx) reverseDeposit(_ Header, c ReverseDeposit) Reversal {
 	refuseMissingIf(!found || deposit.Credit != customerLedgerAccount(c.Account))
 
 	refuseInvalidIf(c.AmountCents < 0 || c.AmountCents > deposit.AmountCents, "amount_cents", "at most the amount of the deposit")
+	refuseInvalidIf(c.MaxCents < 0 || c.MaxCents > 0 && !c.UpToBalance, "max_cents", "positive, and only together with up_to_balance")
 
 	earlier := readReversals(t, c.Reference)
 	first, id := t.matchReversal(c, deposit, earlier)
@@ -72,6 +83,9 @@ func (t *tx) reverseDeposit(_ Header, c ReverseDeposit) Reversal {
 	requested := cents
 	if c.UpToBalance && a.BalanceCents > 0 {
 		cents = min(cents, a.BalanceCents)
+	}
+	if c.MaxCents > 0 {
+		cents = min(cents, c.MaxCents)
 	}
 	if cents > a.BalanceCents {
 		refuse(storage.KindConflict, errcode.DepositSpent, shortfallDetails(a, cents))

@@ -127,6 +127,24 @@ func TestDepositIsRefundedInParts(t *testing.T) {
 	equal(t, "the other deposit", valueOf[Reversal](t, w.must(ReverseDeposit{EntryID: "w", Account: "bob", Reference: "r10"})).AmountCents, int64(1000))
 }
 
+// TestLimitedReversal repeats a chargeback that got 120 of 300 cents on a balance that would cover all of it.
+func TestLimitedReversal(t *testing.T) {
+	t.Parallel()
+	w := paidWorld(t, 0)
+	limited := ReverseDeposit{EntryID: "v1", Account: "bob", Reference: "r1", UpToBalance: true, MaxCents: 120}
+	w.refused(Header{}, limited, storage.KindUnavailable, errcode.UpgradeUnfinished)
+	w.must(w.raise(Level8))
+	w.refused(Header{}, ReverseDeposit{EntryID: "v1", Account: "bob", Reference: "r1", MaxCents: 120}, storage.KindInvalid, errcode.InvalidParameter)
+	w.refused(Header{}, ReverseDeposit{EntryID: "v1", Account: "bob", Reference: "r1", UpToBalance: true, MaxCents: -1}, storage.KindInvalid, errcode.InvalidParameter)
+
+	first := w.must(limited)
+	limited.EntryID = "v2"
+	equal(t, "the retry", w.must(limited), first)
+	equal(t, "the original request", w.must(ReverseDeposit{EntryID: "v3", Account: "bob", Reference: "r1", UpToBalance: true}), first)
+	equal(t, "balance", w.account("bob").BalanceCents, int64(180))
+	w.sound(t)
+}
+
 func TestRestoreNamesEachLostRefund(t *testing.T) {
 	t.Parallel()
 	w := paidWorld(t, 0)
@@ -139,13 +157,13 @@ func TestRestoreNamesEachLostRefund(t *testing.T) {
 	equal(t, "restore", restore(past.f, snapshotOf(t, w.f)), nil)
 	refund("b")
 	refund("c")
+	refund("")
+	w.must(ReverseDeposit{EntryID: "rest", Account: "bob", Reference: "r1"})
 
-	missing, err := w.f.PaymentsMissingFrom(past.f)
-	equal(t, "error", err, nil)
-	equal(t, "missing", missing, []Payment{{"bob", -10, "r1", "b"}, {"bob", -10, "r1", "c"}})
+	equal(t, "missing", missingPayments(t, w, past), []string{`bob -10 r1 ""`, `bob -10 r1 "b"`, `bob -10 r1 "c"`, `bob -260 r1 ""`})
 
 	corrections, err := past.f.KeepProtections(w.f)
-	if err != nil || len(corrections) != 1 || !strings.Contains(corrections[0].Text, `of 20 cents are undone: 10 with reference "r1" and refund id "b"`) {
+	if err != nil || len(corrections) != 1 || corrections[0].Text != "later reversals of 290 cents are undone" {
 		t.Errorf("%+v, %v", corrections, err)
 	}
 }
@@ -235,7 +253,7 @@ func TestRevokedPaymentTokenStaysRevoked(t *testing.T) {
 	corrections, err := past.f.KeepProtections(w.f)
 	equal(t, "error", err, nil)
 	equal(t, "corrections", corrections, []Correction{
-		{Kind: "account", ID: "bob", Text: `later reversals of 300 cents are undone: 300 with reference "r1"`, tally: corrections[0].tally},
+		{Kind: "account", ID: "bob", Text: "later reversals of 300 cents are undone", tally: corrections[0].tally},
 		{Kind: "token", ID: "3", Text: "payment token revoked", Changed: true},
 	})
 	if _, found, err := past.f.PaymentTokenByHash(old); found || err != nil {

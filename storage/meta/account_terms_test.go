@@ -407,8 +407,8 @@ func TestTermsOfDepositing(t *testing.T) {
 	}, []term{
 		{"another token", func() { c.Token[0]++ }, "auth_invalid"},
 		{"nothing", func() { c.AmountCents = 0 }, "invalid_parameter"},
-		{"the highest balance", func() { c.AmountCents = balanceMax - 1000 }, true},
-		{"above it", func() { c.AmountCents = balanceMax - 999 }, "invalid_parameter"},
+		{"the highest balance", func() { c.AmountCents = BalanceMax - 1000 }, true},
+		{"above it", func() { c.AmountCents = BalanceMax - 999 }, "invalid_parameter"},
 		{"repeated", func() { earlier("ann", 1) }, true},
 		{"repeated with another amount", func() { earlier("ann", 2) }, "idempotency_conflict"},
 		{"repeated for another account", func() { earlier("bob", 1) }, "idempotency_conflict"},

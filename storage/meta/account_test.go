@@ -191,7 +191,7 @@ func TestDeposit(t *testing.T) {
 	w.refused(none, Deposit{EntryID: "e4", Account: "ann", AmountCents: 501, Reference: "wire 1"}, storage.KindMismatch, "idempotency_conflict")
 	w.refused(none, Deposit{EntryID: "e4", Account: "ann", AmountCents: 0, Reference: "wire 3"}, storage.KindInvalid, "invalid_parameter")
 	w.refused(none, Deposit{EntryID: "e4", Account: "eve", AmountCents: 1, Reference: "wire 3"}, storage.KindNotFound, "not_found")
-	w.refused(none, Deposit{EntryID: "e4", Account: "ann", AmountCents: balanceMax, Reference: "wire 3"}, storage.KindInvalid, "invalid_parameter")
+	w.refused(none, Deposit{EntryID: "e4", Account: "ann", AmountCents: BalanceMax, Reference: "wire 3"}, storage.KindInvalid, "invalid_parameter")
 	w.refused(none, Deposit{EntryID: "e1", Account: "ann", AmountCents: 1, Reference: "wire 3"}, storage.KindConflict, "id_taken")
 	equal(t, "entries", w.f.RecordCounts().Entries, int64(3))
 	if _, err := w.f.Audit(t.Context()); err != nil {

@@ -274,6 +274,7 @@ var laterFields = map[string]Command{
 	"AdmitIdentity.RolesUnknown":             AdmitIdentity{Issuer: "i", Subject: "s", RolesUnknown: true},
 	"CommitUpload.Resumable":                 CommitUpload{Account: "acc_1", CID: sized(5, 'x'), Days: 30, EntryID: "txn_8", Resumable: "upload1"},
 	"ReverseDeposit.RefundID":                ReverseDeposit{EntryID: "txn_5", Account: "acc_1", Reference: "wire 17", RefundID: "re_1"},
+	"ReverseDeposit.MaxCents":                ReverseDeposit{EntryID: "txn_5", Account: "acc_1", Reference: "wire 17", UpToBalance: true, MaxCents: 300},
 	"CommitUpload.CostMax":                   CommitUpload{Account: "acc_1", CID: sized(5, 'x'), Days: 30, EntryID: "txn_8", CostMax: new(int64(3))},
 	"CreateAccessKey.Collection":             CreateAccessKey{Account: "acc_1", Name: "web", Sealed: []byte{1}, Collection: "0123456789abcdef01234567"},
 	"SetSettings.Patch.KeysMax":              SetSettings{Patch: SettingsPatch{KeysMax: new(int64(500))}},

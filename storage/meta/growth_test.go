@@ -62,7 +62,7 @@ func newGrowth(b *testing.B) *growth {
 	g.found()
 	g.index = uint64(len(g.log))
 	for _, id := range []string{"bob", "eve"} {
-		g.must(CreateAccount{ID: id, Email: id + "@example.org", Name: id, BalanceCents: balanceMax / 4, EntryID: "opening-" + id})
+		g.must(CreateAccount{ID: id, Email: id + "@example.org", Name: id, BalanceCents: BalanceMax / 4, EntryID: "opening-" + id})
 	}
 	g.index = uint64(len(g.log))
 	b.Cleanup(func() {
@@ -211,7 +211,7 @@ func (g *growth) fill(references uint64) {
 		func(i uint64) ([]byte, any) {
 			c, _ := cid(i)
 			return key(tableEntries).str(entry(i)), Entry{
-				ID: entry(i), Kind: kindUpload, AmountCents: 1, CID: &c, Days: 30, Debit: customerLedgerAccount("bob"), Credit: ledgerRevenue, Index: g.index, Time: at, Balance: balanceMax / 5,
+				ID: entry(i), Kind: kindUpload, AmountCents: 1, CID: &c, Days: 30, Debit: customerLedgerAccount("bob"), Credit: ledgerRevenue, Index: g.index, Time: at, Balance: BalanceMax / 5,
 			}
 		},
 		func(i uint64) ([]byte, any) {

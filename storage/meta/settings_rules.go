@@ -71,7 +71,7 @@ var settingRules = []settingRule{
 	{name: "jsonbin.xl_max_bytes", unit: unitBytes, minimum: 1, maximum: storage.ContentMax, text: "Maximum size of an XL bin's record."},
 	{name: "jsonbin.schema_max_bytes", unit: unitBytes, minimum: 1, maximum: schemaBytesMax, text: "Maximum size of a schema doc."},
 	{name: "jsonbin.page_size", minimum: 1, maximum: pageSizeMax, counts: "entries", text: "Number of entries per page in listings."},
-	{name: "jsonbin.requests_per_month", maximum: balanceMax, counts: "requests per month", text: "Requests per month for each account. 0: no limit."},
+	{name: "jsonbin.requests_per_month", maximum: BalanceMax, counts: "requests per month", text: "Requests per month for each account. 0: no limit."},
 	{name: "jsonbin.requests_per_minute", maximum: rateMax, counts: "requests per minute", text: "Requests per minute for each account. 0: no limit."},
 	{name: "jsonbin.pricing_url", maximum: urlMaxBytes, text: "URL of the pricing page that error messages about limits link to."},
 	{name: "jsonbin.upgrade_url", maximum: urlMaxBytes, text: "URL of the upgrade page that error messages about limits link to."},

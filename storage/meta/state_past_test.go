@@ -184,9 +184,18 @@ func TestPaymentsMissingFrom(t *testing.T) {
 	deposit(primary, "both", 100)
 	deposit(primary, "later", 200)
 
-	missing, err := former.f.PaymentsMissingFrom(primary.f)
+	equal(t, "payments", missingPayments(t, former, primary), []string{`bob 200 lost ""`, `bob -100 both ""`})
+}
+
+// missingPayments describes the payments of w that the other world lacks.
+func missingPayments(t *testing.T, w, other *world) (described []string) {
+	t.Helper()
+	missing, err := w.f.PaymentsMissingFrom(other.f)
 	if err != nil {
 		t.Fatal(err)
 	}
-	equal(t, "payments", missing, []Payment{{"bob", 200, "lost", ""}, {"bob", -100, "both", ""}})
+	for _, p := range missing {
+		described = append(described, fmt.Sprintf("%s %d %s %q", p.Account, p.Cents, p.Reference, p.RefundID))
+	}
+	return described
 }

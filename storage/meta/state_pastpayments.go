@@ -34,7 +34,9 @@ type Payment struct {
 	Account   string `json:"account"`
 	Cents     int64  `json:"amount_cents"`
 	Reference string `json:"reference"`
-	RefundID  string `json:"refund_id,omitempty"`
+	RefundID  string `json:"refund_id,omitempty"` // as its request gave it
+
+	Entry Entry `json:"-"`
 }
 
 // PaymentsMissingFrom returns the deposits, and then the reversals, that another state lacks.
@@ -45,7 +47,7 @@ func (f *FSM) PaymentsMissingFrom(other *FSM) (missing []Payment, err error) {
 			collect := func(kind string, sign int64) {
 				forEachPayment(own, kind, func(account string, e Entry) {
 					if !hasPayment(r, kind, e) {
-						missing = append(missing, Payment{account, sign * e.AmountCents, e.Reference, e.RefundID})
+						missing = append(missing, Payment{account, sign * e.AmountCents, e.Reference, e.GivenRefundID(), e})
 					}
 				})
 			}
@@ -56,15 +58,7 @@ func (f *FSM) PaymentsMissingFrom(other *FSM) (missing []Payment, err error) {
 	return missing, err
 }
 
-func (e Entry) toTallyPart() tallyPart {
-	label := fmt.Sprintf("%d with reference %q", e.AmountCents, e.Reference)
-	if e.RefundID != "" {
-		label += fmt.Sprintf(" and refund id %q", e.RefundID)
-	}
-	return tallyPart{amount: e.AmountCents, label: label}
-}
-
-// warnOfLostPayments reports the deposits and reversals that only the later state has. It compares their references and
+// warnOfLostPayments reports the sums of the payments that only the later state has. It compares their references and
 // not the accounts' totals, because the later state may be of another history, in which the operator has repeated them.
 func (a *amendment) warnOfLostPayments() {
 	deposits := accountTallies{}
@@ -78,14 +72,14 @@ func (a *amendment) warnOfLostPayments() {
 			form = "it was created later, and is missing with its deposits of %d cents"
 		}
 		id := fmt.Sprint(e.Reference, "\x00", e.AmountCents) // with another amount, it is another payment
-		deposits.add(account, form, id, e.toTallyPart())
+		deposits.add(account, form, id, e.AmountCents)
 	})
 	a.warnOfTallies(deposits)
 
 	reversals := accountTallies{}
 	forEachPayment(a.later, EntryReversal, func(account string, e Entry) {
 		if !hasPayment(a, EntryReversal, e) {
-			reversals.add(account, "later reversals of %d cents are undone", string(e.paymentKey()), e.toTallyPart())
+			reversals.add(account, "later reversals of %d cents are undone", string(e.paymentKey()), e.AmountCents)
 		}
 	})
 	a.warnOfTallies(reversals)

@@ -36,7 +36,7 @@ func (a *amendment) keepRenewals() {
 			a.revokeRenewal(u, paidUntil)
 			a.changedItem("upload", id.cid.String(), id.holder, "no longer renewed for account "+id.holder)
 		} else if _, exists := findOwnUpload(a.later, id.holder, id.cid); !exists {
-			returning.add(id.holder, form, id.cid.String(), tallyPart{amount: 1})
+			returning.add(id.holder, form, id.cid.String(), 1)
 		}
 	}
 	a.warnOfTallies(returning)

@@ -4,45 +4,29 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 )
 
 // tally is a warning that states a sum. It keeps the parts of that sum, because two histories can have some of them in
 // common.
 type tally struct {
-	form  string               // has one verb, for the sum
-	parts map[string]tallyPart // by what identifies a part in all histories
-}
-
-type tallyPart struct {
-	amount int64
-	label  string // "": the text does not list the part
+	form  string           // has one verb, for the sum
+	parts map[string]int64 // by what identifies a part in all histories
 }
 
 func (t *tally) String() string {
 	var sum int64
-	var labels []string
-	for _, id := range slices.Sorted(maps.Keys(t.parts)) {
-		part := t.parts[id]
-		sum += part.amount
-		if part.label != "" {
-			labels = append(labels, part.label)
-		}
+	for _, part := range t.parts {
+		sum += part
 	}
-
-	text := fmt.Sprintf(t.form, sum)
-	if len(labels) == 0 {
-		return text
-	}
-	return text + ": " + strings.Join(labels, ", ")
+	return fmt.Sprintf(t.form, sum)
 }
 
 // accountTallies has the tallies of one kind, by account.
 type accountTallies map[string]*tally
 
-func (all accountTallies) add(account, form, id string, part tallyPart) {
+func (all accountTallies) add(account, form, id string, part int64) {
 	if all[account] == nil {
-		all[account] = &tally{form: form, parts: map[string]tallyPart{}}
+		all[account] = &tally{form: form, parts: map[string]int64{}}
 	}
 	all[account].parts[id] = part
 }

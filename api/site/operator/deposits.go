@@ -54,7 +54,8 @@ func (p *Pages) deposit(v *forms.Visit) error {
 
 	got, repeated, err := p.s.Accounts.Deposit(v.R.Context(), v.Caller, v.Params.ByName("id"), cents, v.Field("reference"), nil)
 	if e, ok := errors.AsType[*storage.Error](err); ok && e.Field == "amount_cents" { // its text is for programs
-		return &storage.Error{Op: "operator.deposit", Kind: storage.KindInvalid, Text: "The amount is too large for an account's balance, whose limit is about $90 trillion. Enter a smaller one", Err: err}
+		text := "The amount is too large for an account's balance, whose limit is " + site.FormatMoney(meta.BalanceMax) + ". Enter a smaller one"
+		return &storage.Error{Op: "operator.deposit", Kind: storage.KindInvalid, Text: text, Err: err}
 	}
 	if err != nil {
 		return err

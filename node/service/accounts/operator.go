@@ -22,10 +22,9 @@ import (
 
 // Limits of accounts.
 const (
-	emailMax       = 254       // bytes
-	accountNameMax = 100       // characters
-	referenceMax   = 255       // characters of a deposit's reference
-	centsMax       = 1<<53 - 1 // the largest integer that every JSON parser reads exactly
+	emailMax       = 254 // bytes
+	accountNameMax = 100 // characters
+	referenceMax   = 255 // characters of a deposit's reference
 )
 
 // NewAccount describes an account to be made.
@@ -57,7 +56,7 @@ func (s *Service) CreateAccount(ctx context.Context, c Caller, a NewAccount, ide
 	if err != nil {
 		return meta.Account{}, false, err
 	}
-	if a.BalanceCents < 0 || a.BalanceCents > centsMax {
+	if a.BalanceCents < 0 || a.BalanceCents > meta.BalanceMax {
 		return meta.Account{}, false, storage.Invalid(op, errcode.InvalidParameter, "balance_cents", "integer from 0 to 2^53-1")
 	}
 	return state.SubmitExclusive[meta.Account](ctx, s.state, c, meta.CreateAccount{

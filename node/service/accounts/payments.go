@@ -33,7 +33,7 @@ func (s *Service) Deposit(ctx context.Context, c Caller, account string, cents i
 	if err := requirePaymentAccess(op, c); err != nil {
 		return meta.DepositResult{}, false, err
 	}
-	if cents < 1 || cents > centsMax {
+	if cents < 1 || cents > meta.BalanceMax {
 		return meta.DepositResult{}, false, storage.Invalid(op, errcode.InvalidParameter, "amount_cents", "integer from 1 to 2^53-1")
 	}
 	reference, err := ValidateText(op, "reference", reference, referenceMax)
@@ -53,6 +53,7 @@ type NewReversal struct {
 	RefundID           *string // tells several reversals of one deposit apart; nil: none
 	AmountCents        *int64  // nil: what remains of the deposit
 	UpToBalance        bool    // take less if the balance is lower, instead of failing
+	MaxCents           *int64  // with UpToBalance, the most to take; nil: no limit
 }
 
 // ReverseDeposit takes back a deposit or a part of it, once for each RefundID. The bool reports that an earlier request did so. It returns
@@ -80,6 +81,12 @@ func (s *Service) ReverseDeposit(ctx context.Context, c Caller, r NewReversal, i
 			return meta.Reversal{}, false, storage.Invalid(op, errcode.InvalidParameter, "amount_cents", "positive, or omitted for what remains of the deposit")
 		}
 		cmd.AmountCents = *r.AmountCents
+	}
+	if r.MaxCents != nil {
+		if *r.MaxCents < 1 {
+			return meta.Reversal{}, false, storage.Invalid(op, errcode.InvalidParameter, "max_cents", "positive, or omitted for no limit")
+		}
+		cmd.MaxCents = *r.MaxCents
 	}
 
 	got, again, err := state.SubmitExclusive[meta.Reversal](ctx, s.state, c, cmd, idem)

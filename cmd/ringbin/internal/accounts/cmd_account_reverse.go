@@ -32,6 +32,7 @@ func accountReverseCommand() *cobra.Command {
 		RefundID    *string `json:"refund_id,omitempty"`
 		AmountCents *int64  `json:"amount_cents,omitempty"`
 		UpToBalance bool    `json:"up_to_balance"`
+		MaxCents    *int64  `json:"max_cents,omitempty"`
 	}
 	cmd := &cobra.Command{
 		Use:   "reverse ACCOUNT",
@@ -51,13 +52,18 @@ The command is safe to repeat. To refund a deposit in several parts, give each i
 	cents := f.Int64("amount-cents", 0, "cents to take back; default: what remains of the deposit")
 	refundID := f.String("refund-id", "", "identifies one of several parts, each of which is taken once")
 	f.BoolVar(&in.UpToBalance, "up-to-balance", false, "take what is left if the balance is too low")
+	maxCents := f.Int64("max-cents", 0, "with --up-to-balance, the most to take; a restore prints it")
 	cli.IgnoreEnvironment(f, "amount-cents")
+	cli.IgnoreEnvironment(f, "max-cents")
 	cli.IgnoreEnvironment(f, "refund-id")
 	cli.IgnoreEnvironment(f, "up-to-balance")
 
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		if f.Changed("amount-cents") {
 			in.AmountCents = cents
+		}
+		if f.Changed("max-cents") {
+			in.MaxCents = maxCents
 		}
 		if f.Changed("refund-id") {
 			in.RefundID = refundID

@@ -3,14 +3,11 @@ package operate
 import (
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"time"
 
 	"ringbin/cmd/ringbin/internal/cli"
 	"ringbin/node/backup"
-	"ringbin/node/health"
-	"ringbin/storage/meta"
 )
 
 // printTimeline prints the ranges with times that --at accepts, so it rounds them inward.
@@ -56,21 +53,10 @@ func printPoint(w io.Writer, p *backup.Point) {
 		if c.Changed {
 			label = "changed  "
 		}
-		_, _ = fmt.Fprintln(w, label, cli.DescribeCorrection(withoutPaymentList(c)))
+		_, _ = fmt.Fprintln(w, label, cli.DescribeCorrection(c))
 	}
 	printBackupWarnings(w, p.Warnings)
 	printLaterPayments(w, p.Payments)
-}
-
-// listOfPayments matches the end of a correction that lists each payment of an account.
-var listOfPayments = regexp.MustCompile(`: \d+ with reference ".*`)
-
-// withoutPaymentList leaves only the sum, because printLaterPayments has a line for each payment.
-func withoutPaymentList(c meta.Correction) meta.Correction {
-	if c.Kind == "account" && !c.Changed {
-		c.Text = listOfPayments.ReplaceAllString(c.Text, "")
-	}
-	return c
 }
 
 func printLaterPayments(w io.Writer, payments []backup.LaterPayment) {
@@ -83,28 +69,8 @@ func printLaterPayments(w io.Writer, payments []backup.LaterPayment) {
 		if p.AccountMissing {
 			note = "  # this account was created later: create it again, and use its new ID"
 		}
-		_, _ = fmt.Fprintf(w, "  %s%s\n", paymentCommand(p), note)
+		_, _ = fmt.Fprintf(w, "  %s%s\n", cli.PaymentCommand(p), note)
 	}
-}
-
-// paymentCommand does not sanitize, because a changed reference is another payment. The API refuses control characters.
-func paymentCommand(p backup.LaterPayment) string {
-	verb := "deposit"
-	if p.Reversal {
-		verb = "reverse"
-	}
-
-	line := fmt.Sprintf("ringbin account %s %s --reference %s", verb, health.ShellQuote(p.Account), health.ShellQuote(p.Reference))
-	if p.AmountCents > 0 {
-		line += fmt.Sprintf(" --amount-cents %d", p.AmountCents)
-	}
-	if p.RefundID != "" {
-		line += " --refund-id " + health.ShellQuote(p.RefundID)
-	}
-	if p.UpToBalance {
-		line += " --up-to-balance"
-	}
-	return line
 }
 
 func printBackupWarnings(w io.Writer, warnings []string) {

@@ -22,6 +22,7 @@ import (
 	"ringbin/cmd/ringbin/internal/cli"
 	"ringbin/cmd/ringbin/internal/option"
 	"ringbin/node"
+	"ringbin/node/backup"
 	"ringbin/node/health"
 	"ringbin/node/httpserver"
 	"ringbin/node/standby"
@@ -265,6 +266,9 @@ func printFormer(w io.Writer, f standby.Former, dataDir string) {
 	line("unlisted  content of up to 64 bytes, copies, links, charges, keys and settings may differ too")
 	for _, command := range retrievalCommands(f.Listed, dataDir) {
 		line("retrieve  %s", command)
+	}
+	for _, p := range backup.RequestsFor(f.Payments) {
+		_, _ = fmt.Fprintln(w, "repeat   ", cli.PaymentCommand(p))
 	}
 }
 
