@@ -171,6 +171,8 @@ func TestPaymentRoutesRefuseMistakes(t *testing.T) {
 		{account + "/deposit", admin, inYen, http.StatusOK, "r1"},
 		{account + "/reversal", admin, `{"reference":"r1","amount":10}`, http.StatusBadRequest, "takes only"},
 		{account + "/reversal", shop, `{"reference":"r1","amount_cents":null}`, http.StatusBadRequest, "not be null"},
+		{account + "/reversal", shop, `{"reference":"r1","up_to_balance":true,"max_cents":0}`, http.StatusBadRequest, "max_cents"},
+		{account + "/reversal", shop, `{"reference":"r1","max_cents":1}`, http.StatusBadRequest, "only together with up_to_balance"},
 		{account + "/invitations", admin, `{"email":true}`, http.StatusBadRequest, "takes only"},
 		{"/api/admin/payment-tokens", admin, `{"name":"x","days":1}`, http.StatusBadRequest, "days"},
 	} {

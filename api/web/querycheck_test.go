@@ -21,6 +21,7 @@ func TestWriteLosesNoQueryParameter(t *testing.T) {
 		{"hashbin", "PATCH", "other=%4&limit=1", refused},
 		{"hashbin", "POST", "limit%=1", refused},
 		{"hashbin", "POST", crowd + "limit=1", refused},
+		{"hashbin", "POST", crowd[len("x=1&"):] + "limit=1", "1"},
 		{"hashbin", "GET", "other=%&limit=1", "1"},
 		{"jsonbin", "PUT", "limit=1%", refused},
 		{"dashboard", "POST", "limit=1%", refused},
