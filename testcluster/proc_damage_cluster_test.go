@@ -194,7 +194,7 @@ func TestBadPageOnTwoNodes(t *testing.T) {
 	p.WaitFor("the recovered node", func() bool { return p.Ready(0) })
 
 	_, rest, _ := strings.Cut(message, "Then")
-	runAdvised(t, bin, rest)
+	runAdvised(t, bin, rest, "--cluster-secret-file", p.SecretFile())
 	p.SetFlags(1, strings.Fields(regexp.MustCompile(`--join \S+`).FindString(rest))...)
 	p.Start(1)
 	p.WaitReady()
@@ -224,14 +224,14 @@ func TestTwoDamagedLogsKeepTheLastWrites(t *testing.T) {
 	tool := func(i int, args ...string) (status int, out string) {
 		return runTool(t, bin, append(args, "--data-dir", p.Dir(i))...)
 	}
-	if status, out := tool(0, "cluster", "rejoin", "--yes"); status == 0 || !strings.Contains(out, "only 1 of the other members") {
+	if status, out := tool(0, "cluster", "rejoin", "--yes", "--cluster-secret-file", p.SecretFile()); status == 0 || !strings.Contains(out, "have no quorum without it") {
 		t.Fatalf("rejoin: status %d: %s", status, out)
 	}
 	config := filepath.Join(t.TempDir(), "ringbin.toml")
 	if err := os.WriteFile(config, []byte("force = true\n"), 0o600); err != nil { // as for another command
 		t.Fatal(err)
 	}
-	if status, out := tool(0, "cluster", "rejoin", "--yes", "--config", config); status == 0 || !strings.Contains(out, "only 1 of the other members") {
+	if status, out := tool(0, "cluster", "rejoin", "--yes", "--config", config); status == 0 || !strings.Contains(out, "only record of the last writes") {
 		t.Fatalf("rejoin with force in a file: status %d: %s", status, out)
 	}
 	p.Stop(2)

@@ -46,11 +46,11 @@ func BlobStoreRemedy(database string) string {
 		`(docs/operate/troubleshooting.md#damaged-blob-store)`, database)
 }
 
-// quorumWithoutOne is the number of other members that can replace a node.
-const quorumWithoutOne = 2
+// QuorumWithoutOne is the number of other members that can replace a node.
+const QuorumWithoutOne = 2
 
 // CanRejoinOthers reports whether the other members would have a quorum without this node, if all of them work.
-func (id Identity) CanRejoinOthers() bool { return len(id.OtherMembers()) >= quorumWithoutOne }
+func (id Identity) CanRejoinOthers() bool { return len(id.OtherMembers()) >= QuorumWithoutOne }
 
 // RemedyWithoutQuorum tells the operator what to do if several members are damaged.
 const RemedyWithoutQuorum = `stop all nodes, run "ringbin cluster recover" on each, and recover the one with the highest last index`
@@ -65,7 +65,7 @@ func (d *Dir) LogRemedy() string {
 		return fmt.Sprintf(`run "ringbin cluster rejoin --data-dir %s --yes", because this node is not a member yet`, d.path) + page
 	case len(others) == 0:
 		return fmt.Sprintf(`run "ringbin cluster recover --data-dir %s", which shows what it can keep, and then again with --yes`, d.path) + page
-	case len(others) < quorumWithoutOne:
+	case len(others) < QuorumWithoutOne:
 		return fmt.Sprintf(`stop the other member, run "ringbin cluster recover" there, and start it. `+
 			`Then run "ringbin cluster rejoin --data-dir %s --yes" here, and start this node with --join %s`, d.path, others[0]) + page
 	}

@@ -13,7 +13,11 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/cluster"
+	"ringbin/cluster/peer"
 	"ringbin/node/datadir"
+	"ringbin/node/httpserver"
+	"ringbin/node/internal/addresses"
+	"ringbin/node/optionfile"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/storage/table"
@@ -30,13 +34,25 @@ type RejoinReport struct {
 
 	Others     []string `json:"other_members,omitempty"` // their addresses
 	Responding int      `json:"responding"`              // how many of them
+	// Confirmed is the address of a member that does not need this node's log. Unasked says why none could be asked.
+	Confirmed string `json:"confirmed_by,omitempty"`
+	Unasked   string `json:"unasked,omitempty"`
 	// Original is the address of a running node with the same id, of whose data directory this one is a copy.
 	Original string `json:"original,omitempty"`
 	Removed  bool   `json:"removed"`
 	// Successor is the cluster that has taken over with all writes in a handover.
 	Successor string `json:"successor,omitempty"`
 
-	canRejoinOthers bool
+	end cluster.LogEnd // zero unless the log and the metadata are intact
+}
+
+// RejoinOptions are the options of [CheckRejoin].
+type RejoinOptions struct {
+	DataDir string
+	// Secret or SecretFile has the cluster secret, which a member requires before it reports its state.
+	// The default is the secret in the data directory.
+	Secret     []byte
+	SecretFile string
 }
 
 // Holdings are the main figures of a node's state.
@@ -49,8 +65,8 @@ type Holdings struct {
 }
 
 // CheckRejoin examines a stopped node and contacts its cluster. Call [RejoinReport.Refusal] before [ResetMembership].
-func CheckRejoin(ctx context.Context, path string) (RejoinReport, error) {
-	d, err := datadir.OpenForReset(path)
+func CheckRejoin(ctx context.Context, o RejoinOptions) (RejoinReport, error) {
+	d, err := datadir.OpenForReset(o.DataDir)
 	if err != nil {
 		return RejoinReport{}, err
 	}
@@ -69,7 +85,10 @@ func CheckRejoin(ctx context.Context, path string) (RejoinReport, error) {
 	if err := rep.readState(ctx, r); err != nil {
 		rep.Unreadable = err.Error()
 	}
-	rep.probeMembers(ctx, id)
+	responding := rep.probeMembers(ctx, id)
+	if err := rep.askMembers(ctx, o, responding); err != nil {
+		rep.Unasked = err.Error()
+	}
 	return rep, ctx.Err()
 }
 
@@ -85,6 +104,9 @@ func (rep *RejoinReport) readState(ctx context.Context, r *recovery) error {
 		return err
 	}
 
+	if !rep.Damaged && r.report.LogDamage == "" && r.report.JournalDamage == "" {
+		rep.end = r.end
+	}
 	if handover := r.ahead.Handover(); !handover.Forced {
 		rep.Successor = handover.Successor
 	}
@@ -117,9 +139,9 @@ func countHoldings(fsm *meta.FSM) (*Holdings, error) {
 }
 
 // probeMembers recognizes members by their ids, so a node that was reset, or one of another cluster, does not count.
-func (rep *RejoinReport) probeMembers(ctx context.Context, id datadir.Identity) {
+// It returns the addresses of those that respond.
+func (rep *RejoinReport) probeMembers(ctx context.Context, id datadir.Identity) (responding []string) {
 	rep.Others = id.OtherMembers()
-	rep.canRejoinOthers = id.CanRejoinOthers()
 
 	addrs := slices.Collect(maps.Values(id.Peers))
 	if id.Join != nil {
@@ -127,12 +149,71 @@ func (rep *RejoinReport) probeMembers(ctx context.Context, id datadir.Identity) 
 	}
 	running := probeAddresses(ctx, new(net.Dialer).DialContext, addrs)
 	rep.Original = running[id.Node]
-	for peer := range running {
-		_, isKnown := id.Peers[peer]
-		if isKnown && peer != id.Node && !slices.Contains(id.Removed, peer) {
-			rep.Responding++
+	for member, addr := range running {
+		_, isKnown := id.Peers[member]
+		if isKnown && member != id.Node && !slices.Contains(id.Removed, member) {
+			responding = append(responding, addr)
 		}
 	}
+	rep.Responding = len(responding)
+	return responding
+}
+
+// askMembers looks for a member that does not need this node's log. It calls under this node's id, because a member
+// tells only the caller itself that it was removed.
+func (rep *RejoinReport) askMembers(ctx context.Context, o RejoinOptions, addrs []string) error {
+	if len(addrs) == 0 {
+		return nil
+	}
+	if len(o.Secret) == 0 && o.SecretFile == "" {
+		o.Secret = datadir.PeekSecret(vfs.Default, o.DataDir)
+	}
+	if len(o.Secret) == 0 && o.SecretFile == "" {
+		return errors.New("no cluster secret is configured")
+	}
+
+	trust, err := optionfile.LoadClusterSecret(o.Secret, o.SecretFile)
+	if err != nil {
+		return err
+	}
+	self, err := trust.IssueIdentity(rep.Node)
+	if err != nil {
+		return err
+	}
+	peers := addresses.NewVisitorClient(httpserver.System{}, self)
+	defer peers.CloseIdle()
+
+	var failure error
+	for _, addr := range addrs {
+		status, err := peers.StatusAt(ctx, addr)
+		switch {
+		case cluster.IsSecretMismatch(err):
+			failure = fmt.Errorf("%s has another cluster secret", addr)
+		case err != nil:
+			failure = err
+		case rep.isDispensableFor(status):
+			rep.Confirmed = addr
+			return nil
+		}
+	}
+	return failure
+}
+
+// isDispensableFor reports whether a member's cluster has every write that this node has acknowledged, or has given
+// them up in a recovery. A leader has all entries that were committed up to its term.
+func (rep *RejoinReport) isDispensableFor(member peer.Status) bool {
+	hasOtherLeader := member.Leader != "" && member.Leader != rep.Node && member.Term >= rep.end.Term
+	hasWholeLog := rep.end.Index > 0 && member.Applied >= rep.end.Index
+	return member.Removed || hasOtherLeader || hasWholeLog
+}
+
+// mayBeOnlyVoter reports whether this node may have acknowledged writes that no other member has stored.
+func (rep *RejoinReport) mayBeOnlyVoter() bool {
+	if rep.end.Members == nil {
+		return len(rep.Others) < datadir.QuorumWithoutOne
+	}
+	isOtherVoter := func(s cluster.Server) bool { return s.Voter && s.ID != rep.Node }
+	return !slices.ContainsFunc(rep.end.Members, isOtherVoter)
 }
 
 // Refusal returns KindConflict if the node may have the only record of acknowledged writes.
@@ -145,27 +226,31 @@ func (rep *RejoinReport) Refusal() error {
 		return &storage.Error{Op: "offline.Refusal", Kind: storage.KindConflict, Text: unchanged + fmt.Sprintf(format, args...)}
 	}
 
-	// A member that does not respond may be damaged too, and the rest may have missed the last writes.
-	mayHaveLastWrites := rep.Damaged && rep.canRejoinOthers && rep.Responding < len(rep.Others)
+	// One member that responds proves nothing, because it may have missed the last writes. But each write has reached
+	// a majority of the voters, so all members together have it.
+	allVotersRemain := rep.Responding >= len(rep.Others) && !rep.mayBeOnlyVoter()
 	isUnused := rep.Discards != nil && !rep.Discards.HadAccounts && !rep.Damaged
-	livesElsewhere := rep.Responding > 0 || rep.Original != "" || rep.Successor != ""
+	livesElsewhere := allVotersRemain || rep.Confirmed != "" || rep.Original != "" || rep.Successor != ""
 	others := strings.Join(rep.Others, ", ")
 
 	switch {
-	case rep.Cluster == "" || rep.Removed:
-		return nil
-	case mayHaveLastWrites:
-		return refuse("this node is damaged and only %d of the other members (%s) respond, so it may have the only record of the last writes. "+
-			"Start the others first. If they are damaged too, %s. If the cluster works without them, add --force",
-			rep.Responding, others, datadir.RemedyWithoutQuorum)
-	case isUnused || livesElsewhere:
+	case rep.Cluster == "" || rep.Removed || isUnused || livesElsewhere:
 		return nil
 	case len(rep.Others) == 0:
 		return refuse("this node is the only member of its cluster, so it has the only copy of the metadata. "+
 			"To form a cluster with another node, rejoin the one that has no data. %s", orForce)
+	case rep.Responding == 0 && !rep.Damaged:
+		return refuse("none of the other members (%s) responds, so this node may have the last copy of the metadata. "+
+			"Start them first, or after a recovery, the recovered node. %s", others, orForce)
+	case rep.Unasked != "":
+		return refuse("this node may have the only record of the last writes, and the other members (%s) could not be asked for theirs: %s. "+
+			"Run the command again with the node's --config or --cluster-secret-file", others, rep.Unasked)
+	case rep.Damaged:
+		return refuse("this node is damaged and the other members (%s) have no quorum without it, so it may have the only record of the last writes. "+
+			"Start those that are down. If that gives them no quorum, %s", others, datadir.RemedyWithoutQuorum)
 	}
-	return refuse("none of the other members (%s) responds, so this node may have the last copy of the metadata. "+
-		"Start them first, or after a recovery, the recovered node. %s", others, orForce)
+	return refuse("the other members (%s) have no quorum without this node, and those that respond lack its last writes. "+
+		"Start those that are down, or start this node until they have caught up. %s", others, orForce)
 }
 
 func isStateDamaged(ctx context.Context, d *datadir.Dir) bool {

@@ -137,7 +137,7 @@ func Start(tb testing.TB, bin string, n int, o Options) *Cluster {
 	secret := cluster.NewSecret()
 	p := &Cluster{tb: tb, dir: tb.TempDir(), raftMultiplier: testenv.RaftMultiplierFor(n)}
 	p.clients = client.New(tb, builtInNodes{p}, []byte(secret))
-	if err := os.WriteFile(p.secretFile(), []byte(secret+"\n"), 0o600); err != nil {
+	if err := os.WriteFile(p.SecretFile(), []byte(secret+"\n"), 0o600); err != nil {
 		tb.Fatal(err)
 	}
 	for i := range n {
@@ -165,7 +165,8 @@ func Start(tb testing.TB, bin string, n int, o Options) *Cluster {
 	return p
 }
 
-func (p *Cluster) secretFile() string { return filepath.Join(p.dir, "secret") }
+// SecretFile returns the path of the file with the cluster secret.
+func (p *Cluster) SecretFile() string { return filepath.Join(p.dir, "secret") }
 
 // addNode adds a node without starting it.
 func (p *Cluster) addNode(bin, rpc string, o Options) {
@@ -182,7 +183,7 @@ func (p *Cluster) addNode(bin, rpc string, o Options) {
 	proc.bin = len(proc.args)
 	proc.args = append(proc.args, bin,
 		"serve", "--data-dir", proc.dir, "--name", name,
-		"--http", public, "--rpc", rpc, "--gossip", o.addr(tb, i), "--admin", proc.admin, "--cluster-secret-file", p.secretFile(),
+		"--http", public, "--rpc", rpc, "--gossip", o.addr(tb, i), "--admin", proc.admin, "--cluster-secret-file", p.SecretFile(),
 		"--join", strings.Join(p.rpcs, ","), "--free-floor-bytes=-1")
 	if p.raftMultiplier > 1 {
 		proc.args = append(proc.args, "--raft-multiplier", strconv.Itoa(p.raftMultiplier))

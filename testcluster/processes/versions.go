@@ -56,7 +56,7 @@ func (p *Cluster) OperatorToken() string { return p.clients.OperatorToken() }
 // Secret returns the content of the cluster's secret file.
 func (p *Cluster) Secret() []byte {
 	p.tb.Helper()
-	b, err := os.ReadFile(p.secretFile())
+	b, err := os.ReadFile(p.SecretFile())
 	if err != nil {
 		p.tb.Fatal(err)
 	}

@@ -86,13 +86,13 @@ func (c NodeConfig) apply(cmd *cobra.Command, options []string) error {
 	return ApplyOptionSource(cmd, values, func(option string) string { return c.Path + ": " + option })
 }
 
-// UseOptionOfDataDir gives an option the value that this machine's node has, if dir is that node's data directory.
-func UseOptionOfDataDir(cmd *cobra.Command, dir, option string) error {
+// UseOptionsOfDataDir gives options the values that this machine's node has, if dir is that node's data directory.
+func UseOptionsOfDataDir(cmd *cobra.Command, dir string, options ...string) error {
 	config, _ := readNodeConfig(cmd) // an unreadable file names no directory
 	if !isSameLocation(dir, config.Text("data-dir")) {
 		return nil
 	}
-	return config.apply(cmd, []string{option})
+	return config.apply(cmd, options)
 }
 
 // isSameLocation reports whether two paths or backup targets name the same thing, which need not exist.

@@ -146,7 +146,7 @@ with --join. Without --yes, the command only shows what it would discard.
 
 Use this command for the remaining nodes after "ringbin cluster recover", or to
 reuse a removed node whose disks are still intact. It refuses to erase what may
-be the only copy of a cluster's accounts, so start the other members first.`,
+be the only copy of acknowledged writes, so start the other members first.`,
 	}
 
 	var dir string
@@ -154,10 +154,12 @@ be the only copy of a cluster's accounts, so start the other members first.`,
 	addDataDirFlag(cmd, &dir)
 	cmd.Flags().BoolVar(&yes, "yes", false, "confirm that the node should be reset")
 	cli.AddDecisionFlag(cmd, &force, "force", "reset the node even if it may have the only copy of the metadata")
+	operator := &cli.ClientOptions{Cmd: cmd}
+	operator.AddSecretFlags("for asking the other members whether they have this node's last writes")
 
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if !yes || !force {
-			if err := confirmRejoin(cmd, dir, yes, force); err != nil {
+			if err := confirmRejoin(operator, dir, yes, force); err != nil {
 				return err
 			}
 		}
@@ -177,8 +179,13 @@ be the only copy of a cluster's accounts, so start the other members first.`,
 }
 
 // confirmRejoin returns nil if the reset may proceed. Otherwise it prints what the reset would discard.
-func confirmRejoin(cmd *cobra.Command, dir string, yes, force bool) error {
-	r, err := offline.CheckRejoin(cmd.Context(), dir)
+func confirmRejoin(operator *cli.ClientOptions, dir string, yes, force bool) error {
+	cmd := operator.Cmd
+	if err := cli.UseOptionsOfDataDir(cmd, dir, "cluster-secret", "cluster-secret-file"); err != nil {
+		return err
+	}
+	o := offline.RejoinOptions{DataDir: dir, Secret: []byte(operator.Secret), SecretFile: operator.SecretFile}
+	r, err := offline.CheckRejoin(cmd.Context(), o)
 	if err != nil {
 		return err
 	}
@@ -219,6 +226,9 @@ func printRejoin(w io.Writer, r offline.RejoinReport) {
 		line("members     this node is the only member")
 	default:
 		line("members     %d of the %d other members respond (%s)", r.Responding, len(r.Others), cli.SanitizeForTerminal(strings.Join(r.Others, ", ")))
+	}
+	if r.Confirmed != "" {
+		line("            the member at %s does not need this node's log", cli.SanitizeForTerminal(r.Confirmed))
 	}
 	if r.Original != "" {
 		line("            a node with the same ID is running at %s", cli.SanitizeForTerminal(r.Original))

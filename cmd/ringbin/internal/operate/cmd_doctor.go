@@ -103,7 +103,7 @@ to do before the upgrade. It needs the cluster secret to check the settings for 
 			all = append(all, e)
 		}
 		if dir != "" {
-			if err := cli.UseOptionOfDataDir(cmd, dir, "free-floor-bytes"); err != nil {
+			if err := cli.UseOptionsOfDataDir(cmd, dir, "free-floor-bytes"); err != nil {
 				return err
 			}
 			all = append(all, diagnoseDataDir(dir, freeFloor))
