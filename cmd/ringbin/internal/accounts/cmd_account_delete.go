@@ -75,7 +75,7 @@ Locked object versions and their buckets are kept until the locks expire. To acc
 	yes := f.Bool("yes", false, "do not ask for confirmation")
 	undo := f.Bool("undo", false, "cancel the deletion and restore the account")
 	keep := f.Bool("keep-remaining", false, "with --undo: cancel the deletion even if the grace period is over and some data is gone")
-	for _, name := range []string{"yes", "undo", "keep-remaining"} {
+	for _, name := range []string{"undo", "keep-remaining"} {
 		cli.IgnoreEnvironment(f, name)
 	}
 

@@ -61,7 +61,7 @@ func bucketImportCommand() *cobra.Command {
 	f.BoolVar(&in.IgnoreETags, "ignore-etags", false, "do not verify objects by their ETags, for a source whose ETags are not MD5 digests")
 	option.SizeVar(f, &in.Bandwidth, "bandwidth", 0, "maximum bytes per second to read from the source, such as 50MiB, at least 64KiB; 0: unlimited")
 	f.StringVar(&dir, "version-ids-dir", "version-ids", "directory for the files that map the source's version ids to the new ones")
-	for _, name := range []string{"from", "dry-run", "verify", "delete", "yes", "compare-tags-and-locks", "ignore-etags"} {
+	for _, name := range []string{"from", "dry-run", "verify", "delete", "compare-tags-and-locks", "ignore-etags"} {
 		cli.IgnoreEnvironment(f, name)
 	}
 	addLossFlags(cmd, &in.Accepted)

@@ -69,7 +69,7 @@ func keyImportCommand() *cobra.Command {
 	f.StringVar(&run.rootUser, "root-user", "", "`name` of MinIO's root user, whose service accounts are otherwise left out")
 	f.BoolVar(&run.dryRun, "dry-run", false, "only print the report")
 	f.BoolVar(&run.yes, "yes", false, "continue even if the keys reach buckets that were not imported")
-	for _, name := range []string{"root-user", "dry-run", "yes"} {
+	for _, name := range []string{"root-user", "dry-run"} {
 		cli.IgnoreEnvironment(f, name)
 	}
 

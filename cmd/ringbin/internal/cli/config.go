@@ -44,6 +44,19 @@ var alternatives = [][]string{
 	{"quiet", "verbose"},
 }
 
+// decisions are the options that confirm a loss or turn off a safeguard. Only the command line sets them, whichever
+// command has them, because a variable or a file would repeat the decision for other commands and on other days.
+var decisions = []string{"yes", "force", "allow-lost", "allow-lost-secret", LostHistoryFlag, "reuse", "resync", "swap"}
+
+// WarnIfDecision reports whether only the command line may set an option, and then warns that `source` is ignored.
+func WarnIfDecision(cmd *cobra.Command, option, source string) bool {
+	if !slices.Contains(decisions, option) {
+		return false
+	}
+	Warn(cmd, "%s is ignored, because --%s counts only on the command line", source, option)
+	return true
+}
+
 // EmptyMeansOff is the only option that an empty environment variable sets. For all others it counts as unset,
 // because Compose and systemd pass a missing variable as an empty one, which must not disable what the file configures.
 const EmptyMeansOff = "admin"
@@ -299,6 +312,9 @@ func ApplyOptionSource(cmd *cobra.Command, values map[string]any, named func(opt
 			if isSetToEmpty(f) && option != EmptyMeansOff && values[option] != "" {
 				Warn(cmd, "%s is ignored, because %s is set to an empty value", named(option), option)
 			}
+			continue
+		}
+		if WarnIfDecision(cmd, option, named(option)) {
 			continue
 		}
 		if err := setOption(cmd.Flags(), f, values[option]); err != nil {

@@ -56,11 +56,5 @@ func SetFlagGroup(f *pflag.FlagSet, title string, names ...string) {
 	}
 }
 
-// AddDecisionFlag adds an option that only the command line can set, so that no file repeats the decision.
-func AddDecisionFlag(cmd *cobra.Command, value *bool, name, usage string) {
-	cmd.Flags().BoolVar(value, name, false, usage)
-	IgnoreEnvironment(cmd.Flags(), name)
-}
-
 // IsNever reports whether a period is the word "never".
 func IsNever(period string) bool { return strings.EqualFold(strings.TrimSpace(period), "never") }

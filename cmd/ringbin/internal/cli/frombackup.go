@@ -44,7 +44,7 @@ func AddFromBackupFlags(o *ClientOptions) *PastSource {
 	f.StringVar(&s.Dir, "from-backup", "", "read from the backup in this directory or at s3:https://HOST/BUCKET/PREFIX, or from the former state in a standby's data directory")
 	IgnoreEnvironment(f, "from-backup")
 	AddBackupAccessFlags(f, &s.Access)
-	AddDecisionFlag(o.Cmd, &s.AllowLostHistory, LostHistoryFlag, "with --from-backup: "+LostHistoryUsage)
+	o.Cmd.Flags().BoolVar(&s.AllowLostHistory, LostHistoryFlag, false, "with --from-backup: "+LostHistoryUsage)
 	s.ownFlags = append(s.ownFlags, LostHistoryFlag)
 	return s
 }

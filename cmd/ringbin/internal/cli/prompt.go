@@ -67,11 +67,9 @@ func Confirm(cmd *cobra.Command, yes bool, question, declined string) error {
 	})
 }
 
-// AddYesFlag adds --yes, which only the command line can set.
+// AddYesFlag adds --yes.
 func AddYesFlag(cmd *cobra.Command) *bool {
-	yes := cmd.Flags().Bool("yes", false, "do not ask for confirmation")
-	IgnoreEnvironment(cmd.Flags(), "yes")
-	return yes
+	return cmd.Flags().Bool("yes", false, "do not ask for confirmation")
 }
 
 // readConfirmation reads one line and reports whether it is y or yes.

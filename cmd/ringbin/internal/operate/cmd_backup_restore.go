@@ -50,7 +50,7 @@ content in a running cluster, use "ringbin backup refill" instead.` + aboutLocat
 	option.AbsolutePathsVar(cmd.Flags(), &o.Drives, "drive", "restore large blobs to this drive, prepared with \"ringbin drive add\"; repeat for several")
 	addBackupSelectionFlags(cmd.Flags(), &o.Name, &o.Index, &o.At)
 	cmd.Flags().BoolVar(&o.AllowLost, "allow-lost", false, "continue even if some content is missing or damaged")
-	cli.AddDecisionFlag(cmd, &o.AllowLostHistory, cli.LostHistoryFlag, cli.LostHistoryUsage)
+	cmd.Flags().BoolVar(&o.AllowLostHistory, cli.LostHistoryFlag, false, cli.LostHistoryUsage)
 
 	var secret string
 	cli.AddSecretOption(cmd.Flags(), &secret, "cluster-secret", "cluster-secret-file", "the cluster secret")

@@ -31,7 +31,7 @@ standby promote" at the standby. Until then, --cancel resumes service.`,
 	f.StringVar(&body.To, "to", "", "name of the standby, as \"ringbin cluster status\" shows it")
 	cancel := f.Bool("cancel", false, "serve clients again")
 	f.BoolVar(&body.Force, "force", false, "hand over to a standby that is behind, while clients wait; with --cancel: although it was promoted, which leaves its writes behind")
-	for _, name := range []string{"to", "cancel", "force"} {
+	for _, name := range []string{"to", "cancel"} {
 		cli.IgnoreEnvironment(f, name)
 	}
 

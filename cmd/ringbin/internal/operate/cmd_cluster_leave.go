@@ -47,7 +47,7 @@ and coded content must still survive the loss of any one node or zone.`,
 
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		switch {
-		case *undo && (o.OnCommandLine["force"] || o.OnCommandLine["wait"]):
+		case *undo && (force || o.OnCommandLine["wait"]):
 			return exitcode.Usagef("undo: keeps the member in the cluster, so it cannot be combined with --force or --wait")
 		case *undo:
 			return abortLeave(cmd, c, args)

@@ -153,7 +153,7 @@ be the only copy of acknowledged writes, so start the other members first.`,
 	var yes, force bool
 	addDataDirFlag(cmd, &dir)
 	cmd.Flags().BoolVar(&yes, "yes", false, "confirm that the node should be reset")
-	cli.AddDecisionFlag(cmd, &force, "force", "reset the node even if it may have the only copy of the metadata")
+	cmd.Flags().BoolVar(&force, "force", false, "reset the node even if it may have the only copy of the metadata")
 	operator := &cli.ClientOptions{Cmd: cmd}
 	operator.AddSecretFlags("for asking the other members whether they have this node's last writes")
 

@@ -35,7 +35,7 @@ the command also requires --force.`,
 
 	var force bool
 	yes := cli.AddYesFlag(cmd)
-	cli.AddDecisionFlag(cmd, &force, "force", "remove the member even if content may be lost with it")
+	cmd.Flags().BoolVar(&force, "force", false, "remove the member even if content may be lost with it")
 	o := cli.AddOperatorFlags(cmd)
 	cmd.ValidArgsFunction = o.RemoteCompletion(o.OperatorClient, false, completeMemberNames)
 

@@ -37,7 +37,6 @@ cannot be undone, so make sure that the previous owner no longer needs them.`,
 	o := cli.AddOperatorFlags(cmd)
 	addMemberFlag(cmd, o, &member, "name or ID of the member; required if several members could have a drive at PATH")
 	confirm := cmd.Flags().Bool("yes", false, "erase the blobs instead of only counting them")
-	cli.IgnoreEnvironment(cmd.Flags(), "yes")
 
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		members, err := fetchMembers(cmd, c, member)

@@ -42,7 +42,6 @@ by its ID from "ringbin drive list".`,
 	addMemberFlag(cmd, o, &member, "name or ID of the member; required if several members could have a drive at PATH")
 	cmd.Flags().BoolVar(&force, "force", false, "continue even if the blobs do not fit elsewhere or are damaged, if shards would share a drive, or if the drive is out of service and may hold their only copies")
 	cmd.Flags().BoolVar(&wait, "wait", false, "show the progress, and wait until the drive is removed")
-	cli.IgnoreEnvironment(cmd.Flags(), "force")
 
 	o.SetRunWithClient(o.OperatorClient, func(cmd *cobra.Command, c *client.Client, args []string) error {
 		members, err := fetchMembers(cmd, c, member)

@@ -188,7 +188,7 @@ func (c configCheck) checkValues() (ofNode bool, err error) {
 	faults := []error{cli.RejectUnknownKeys(root, c.file)}
 	for _, key := range slices.Sorted(maps.Keys(c.file)) {
 		users := commandsWithOption(root, key)
-		if len(users) == 0 {
+		if len(users) == 0 || cli.WarnIfDecision(c.cmd, key, key) {
 			continue
 		}
 

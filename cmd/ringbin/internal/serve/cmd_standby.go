@@ -74,8 +74,8 @@ A standby repeats deletions, so it does not replace a backup.`,
 	admin := f.String("admin", cli.DefaultAdmin, "address of /healthz and /metrics; empty: off")
 	format := f.String("log-format", "text", "text or json")
 	level := f.String("log-level", "info", "debug, info, warn or error")
-	cli.AddDecisionFlag(cmd, &o.Reuse, "reuse", "convert a stopped node of the old primary, and keep its blobs and its last writes; needed only once")
-	cli.AddDecisionFlag(cmd, &o.Resync, "resync", "continue after a stop: copy the primary's state, and keep the standby's own; needed only once")
+	cmd.Flags().BoolVar(&o.Reuse, "reuse", false, "convert a stopped node of the old primary, and keep its blobs and its last writes; needed only once")
+	cmd.Flags().BoolVar(&o.Resync, "resync", false, "continue after a stop: copy the primary's state, and keep the standby's own; needed only once")
 
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		if o.Logger, err = newLogger(cmd.ErrOrStderr(), *format, logLevel(cmd, *level)); err != nil {
@@ -207,8 +207,8 @@ import" or "ringbin account export". The list ends with these commands.`,
 	var o standby.Options
 	var yes, swap bool
 	addStandbyDirFlag(cmd, &o)
-	cli.AddDecisionFlag(cmd, &yes, "yes", "do not ask for confirmation")
-	cli.AddDecisionFlag(cmd, &swap, "swap", "give up nothing, but exchange the two states, so that the former one can be promoted")
+	cmd.Flags().BoolVar(&yes, "yes", false, "do not ask for confirmation")
+	cmd.Flags().BoolVar(&swap, "swap", false, "give up nothing, but exchange the two states, so that the former one can be promoted")
 
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		o.Logger = cli.OfflineLogger(cmd)

@@ -39,9 +39,9 @@ can start with it. A fault fails the dry run and a planned promotion. With
 
 	var o standby.PromoteOptions
 	addStandbyDirFlag(cmd, &o.Options)
-	cli.AddDecisionFlag(cmd, &o.Force, "force", "promote without a handover, because the primary is lost; writes that the standby lacks are left behind")
-	cli.AddDecisionFlag(cmd, &o.AllowLost, "allow-lost", "continue even if some content is missing or damaged")
-	cli.AddDecisionFlag(cmd, &o.AllowLostSecret, "allow-lost-secret", "continue without the cluster secret; S3 keys and objects encrypted with SSE-S3 are then unusable")
+	cmd.Flags().BoolVar(&o.Force, "force", false, "promote without a handover, because the primary is lost; writes that the standby lacks are left behind")
+	cmd.Flags().BoolVar(&o.AllowLost, "allow-lost", false, "continue even if some content is missing or damaged")
+	cmd.Flags().BoolVar(&o.AllowLostSecret, "allow-lost-secret", false, "continue without the cluster secret; S3 keys and objects encrypted with SSE-S3 are then unusable")
 	cmd.Flags().BoolVar(&o.DryRun, "dry-run", false, "only check that a promotion would work; also while the standby runs")
 
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
