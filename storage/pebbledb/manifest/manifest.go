@@ -27,7 +27,7 @@ const (
 
 var crcTable = crc32.MakeTable(crc32.Castagnoli)
 
-// Check returns an error if a chunk of the manifest is corrupt. Pebble ignores everything from the
+// Check returns an error if a marker is missing, or a chunk of the manifest is corrupt. Pebble ignores everything from the
 // first bad chunk on, because it assumes that power loss cut off the file there. It would delete all
 // tables that the ignored chunks name.
 //
@@ -40,6 +40,9 @@ func Check(fs vfs.FS, dir string) error {
 	}
 	if err != nil {
 		return fmt.Errorf("look for the manifest: %w", err)
+	}
+	if err := checkMarkers(fs, dir); err != nil {
+		return err
 	}
 	if name == "" {
 		return nil // no manifest: Pebble returns the error
