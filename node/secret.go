@@ -8,9 +8,9 @@ import (
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
 	"ringbin/node/datadir"
-	"ringbin/node/health"
 	"ringbin/node/internal/secrets"
 	"ringbin/node/optionfile"
+	"ringbin/node/shell"
 	"ringbin/storage"
 )
 
@@ -59,7 +59,7 @@ func (n *Node) keepSecret(created []byte) error {
 	}
 
 	text := fmt.Sprintf(`%s: start the node with --cluster-secret-file. Only if that secret is lost, create a new one with "ringbin secret -o %s" `+
-		"(docs/operate/troubleshooting.md#wrong-secret-on-all-nodes)", why, health.ShellQuote(n.dir.Path(datadir.SecretFile)))
+		"(docs/operate/troubleshooting.md#wrong-secret-on-all-nodes)", why, shell.Quote(n.dir.Path(datadir.SecretFile)))
 	return &storage.Error{Op: "node.keepSecret", Kind: storage.KindInvalid, Field: "cluster-secret-file", Text: text}
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/cmd/internal/exitcode"
-	"ringbin/node/health"
+	"ringbin/node/shell"
 )
 
 // synonyms maps command names that users know from other programs to the equivalent ringbin commands.
@@ -81,7 +81,7 @@ func optionForArgument(cmd *cobra.Command, arg string) string {
 	}
 	for _, name := range names {
 		if f := cmd.Flags().Lookup(name); f != nil && !f.Hidden {
-			return "--" + name + " " + health.ShellQuote(arg)
+			return "--" + name + " " + shell.Quote(arg)
 		}
 	}
 	return ""

@@ -20,6 +20,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"ringbin/node/shell"
 	"ringbin/storage"
 	"ringbin/storage/blob"
 	"ringbin/storage/drive"
@@ -304,7 +305,7 @@ func RemovalStatus(path string) (cluster string, removed bool) {
 // RejoinInstructions returns instructions for the operator on how to make a node join its cluster again as
 // a new member. They are for a node that can't continue under its old id.
 func RejoinInstructions(path string) string {
-	return fmt.Sprintf("run \"ringbin cluster rejoin --data-dir %s --yes\", which keeps its copies of content, and start it with --join (docs/operate/troubleshooting.md#rejoin-a-node)", path)
+	return fmt.Sprintf("run \"ringbin cluster rejoin --data-dir %s --yes\", which keeps its copies of content, and start it with --join (docs/operate/troubleshooting.md#rejoin-a-node)", shell.Quote(path))
 }
 
 // Exists reports whether the data directory contains a file or subdirectory with this name.

@@ -12,6 +12,7 @@ import (
 	"syscall"
 
 	"ringbin/node/pathcheck"
+	"ringbin/node/shell"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 	"ringbin/storage/pebbledb"
@@ -60,14 +61,15 @@ func (d *Dir) LogRemedy() string {
 	const page = " (docs/operate/troubleshooting.md#damaged-raft-log)"
 	id := d.Identity()
 	others := id.OtherMembers()
+	dir := shell.Quote(d.path)
 	switch {
 	case id.Cluster == "":
-		return fmt.Sprintf(`run "ringbin cluster rejoin --data-dir %s --yes", because this node is not a member yet`, d.path) + page
+		return fmt.Sprintf(`run "ringbin cluster rejoin --data-dir %s --yes", because this node is not a member yet`, dir) + page
 	case len(others) == 0:
-		return fmt.Sprintf(`run "ringbin cluster recover --data-dir %s", which shows what it can keep, and then again with --yes`, d.path) + page
+		return fmt.Sprintf(`run "ringbin cluster recover --data-dir %s", which shows what it can keep, and then again with --yes`, dir) + page
 	case len(others) < QuorumWithoutOne:
 		return fmt.Sprintf(`stop the other member, run "ringbin cluster recover" there, and start it. `+
-			`Then run "ringbin cluster rejoin --data-dir %s --yes" here, and start this node with --join %s`, d.path, others[0]) + page
+			`Then run "ringbin cluster rejoin --data-dir %s --yes" here, and start this node with --join %s`, dir, others[0]) + page
 	}
 	return d.rejoinRemedy() + page
 }
@@ -77,7 +79,7 @@ func (d *Dir) rejoinRemedy() string {
 	addrs := slices.DeleteFunc(id.OtherMembers(), func(addr string) bool { return addr == "" })
 	return fmt.Sprintf(`run "ringbin cluster rejoin --data-dir %s --yes", then start this node with --join %s --replace %s, so that it gets the data from the other members. `+
 		`That needs their quorum: if they have none, %s`,
-		d.path, cmp.Or(strings.Join(addrs, ","), "HOST:PORT"), id.Node, RemedyWithoutQuorum)
+		shell.Quote(d.path), cmp.Or(strings.Join(addrs, ","), "HOST:PORT"), id.Node, RemedyWithoutQuorum)
 }
 
 // ExplainAccessError adds an explanation to an error that keeps this process from using its
@@ -99,10 +101,10 @@ func ExplainAccessError(path string, err error) error {
 	case !errors.Is(at.Err, iofs.ErrPermission):
 		return err
 	case missing:
-		text = fmt.Sprintf("data directory %s cannot be created by this user: create it as root with \"install -d -m 700 -o %d %s\"", path, os.Getuid(), path)
+		text = fmt.Sprintf("data directory %s cannot be created by this user: create it as root with \"install -d -m 700 -o %d %s\"", path, os.Getuid(), shell.Quote(path))
 	default:
 		text = fmt.Sprintf(
-			"data directory %s belongs to another user: run ringbin as that user, or change its owner with \"chown -R %d %s\"", path, os.Getuid(), pathcheck.BehindLink(path))
+			"data directory %s belongs to another user: run ringbin as that user, or change its owner with \"chown -R %d %s\"", path, os.Getuid(), shell.Quote(pathcheck.BehindLink(path)))
 	}
 	return &storage.Error{Op: "datadir.ExplainAccessError", Kind: storage.KindForbidden, Code: errcode.DataDirAccess, Text: text, Err: err}
 }

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 
+	"ringbin/node/shell"
 	"ringbin/storage"
 )
 
@@ -43,7 +44,7 @@ func (d *Dir) identityDamageError(state string, cause error) error {
 	remedy := `put back a good copy of the file. Without one, move the data directory away, and start the node with --join and --replace; ` +
 		`a single node needs "ringbin backup restore"`
 	if saved, err := d.ReadFile(IdentityCopy); err == nil && isIntactIdentity(saved) {
-		remedy = fmt.Sprintf(`check the disk, and put back the node's own copy with "cp -p %s %s"`, d.Path(IdentityCopy), d.Path(IdentityFile))
+		remedy = fmt.Sprintf(`check the disk, and put back the node's own copy with "cp -p %s %s"`, shell.Quote(d.Path(IdentityCopy)), shell.Quote(d.Path(IdentityFile)))
 	}
 	return &storage.Error{
 		Op: "datadir.identityDamageError", Kind: storage.KindCorrupt, Code: "identity_damaged", Err: cause,

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -80,6 +82,22 @@ func TestLostIdentityIsNotReplaced(t *testing.T) {
 		if d.Exists(IdentityFile) {
 			t.Errorf("without %q, the node got a new identity", lost)
 		}
+	}
+}
+
+func TestAdviceForLostIdentityRunsInShell(t *testing.T) {
+	t.Parallel()
+	dir := filepath.Join(t.TempDir(), "bob's data")
+	alone := member
+	beAlone(&alone)
+	must(t, os.Mkdir(dir, 0o700))
+	must(t, WriteIdentity(vfs.Default, dir, alone))
+	must(t, os.Remove(filepath.Join(dir, IdentityFile)))
+
+	_, err := OpenExisting(dir)
+	advice := regexp.MustCompile(`cp -p [^"]+`).FindString(fmt.Sprint(err))
+	if out, err := exec.Command("sh", "-c", advice).CombinedOutput(); err != nil || PeekIdentity(dir).Node != alone.Node {
+		t.Errorf("%q: %v: %s", advice, err, out)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/gofrs/flock"
 
+	"ringbin/node/shell"
 	"ringbin/storage"
 	"ringbin/storage/durable"
 )
@@ -169,6 +170,6 @@ func (d *Dir) refuseUnfinishedReset() error {
 	}
 	return &storage.Error{
 		Op: "datadir.refuseUnfinishedReset", Kind: storage.KindInvalid,
-		Text: fmt.Sprintf(`%s was being reset when the command was interrupted: run "ringbin cluster rejoin --data-dir %[1]s --yes" again`, d.path),
+		Text: fmt.Sprintf(`%s was being reset when the command was interrupted: run "ringbin cluster rejoin --data-dir %s --yes" again`, d.path, shell.Quote(d.path)),
 	}
 }

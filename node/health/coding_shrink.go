@@ -10,6 +10,7 @@ import (
 	"github.com/dustin/go-humanize/english"
 
 	"ringbin/cluster/layout"
+	"ringbin/node/shell"
 	"ringbin/storage"
 )
 
@@ -122,5 +123,5 @@ func (c Coding) DescribeRemoval(id storage.NodeID, remaining []storage.RingNode,
 		fmt.Fprintf(&text, " Too few nodes or zones then remain for %s, so they decode all of it: its replicas take %s, in addition to %s of shards until those are erased.",
 			c.describeTally(s), formatBytes(bytes*int64(min(copies, len(remaining)))), formatBytes(s.ShardSize(bytes)*storage.ShardCount))
 	}
-	return text.String() + " " + cmp.Or(c.takeOverAdvice(id), "It is better to replace a failed node: start a new one with --replace "+ShellQuote(c.name(id))+".")
+	return text.String() + " " + cmp.Or(c.takeOverAdvice(id), "It is better to replace a failed node: start a new one with --replace "+shell.Quote(c.name(id))+".")
 }

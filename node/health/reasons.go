@@ -11,6 +11,7 @@ import (
 
 	"ringbin/cluster/peer"
 	"ringbin/node/internal/disk"
+	"ringbin/node/shell"
 	"ringbin/storage"
 	"ringbin/storage/meta"
 )
@@ -186,9 +187,9 @@ func WorldReadableSecrets(files ...string) []OpenSecret {
 // chmodCommand returns the shell command after which only this process's user can read a
 // file. If another user owns the file, the command also changes the owner.
 func chmodCommand(file string, st os.FileInfo) string {
-	command, uid := "chmod 600 "+ShellQuote(file), os.Getuid()
+	command, uid := "chmod 600 "+shell.Quote(file), os.Getuid()
 	if owner, known := disk.FileOwner(st); known && owner != uid && uid != 0 {
-		return fmt.Sprintf("chown %d %s && %s", uid, ShellQuote(file), command)
+		return fmt.Sprintf("chown %d %s && %s", uid, shell.Quote(file), command)
 	}
 	return command
 }
@@ -206,15 +207,4 @@ func ExposedSecretReasons(open []OpenSecret) []Reason {
 		Code: CodeSecretOpen, Count: int64(len(open)),
 		Text: "every user of this machine can read secrets of this node; run: " + strings.Join(commands, " && "),
 	}}
-}
-
-// ShellQuote quotes a text for a shell if necessary.
-func ShellQuote(s string) string {
-	plain := func(r rune) bool {
-		return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("._-:,@+/", r)
-	}
-	if s != "" && !strings.ContainsFunc(s, func(r rune) bool { return !plain(r) }) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"ringbin/node/shell"
 	"ringbin/storage"
 )
 
@@ -150,7 +151,7 @@ func (c Coding) DescribeHeldRing(planned *storage.Ring, o Objections) string {
 	var changes, undo []string
 	add := func(change, way string) { changes, undo = append(changes, change), append(undo, way) }
 	for _, n := range planned.Nodes {
-		name := ShellQuote(c.name(n.ID))
+		name := shell.Quote(c.name(n.ID))
 		was, _ := c.Ring.Node(n.ID)
 		switch {
 		case n.Capacity == 0 && was.Capacity == 0:
@@ -164,7 +165,7 @@ func (c Coding) DescribeHeldRing(planned *storage.Ring, o Objections) string {
 		case n.Zone != was.Zone && was.Zone == "":
 			add(name+" moves to the zone "+n.Zone, "restart "+name+" without --zone")
 		case n.Zone != was.Zone:
-			add(name+" leaves the zone "+was.Zone, "restart "+name+" with --zone "+ShellQuote(was.Zone))
+			add(name+" leaves the zone "+was.Zone, "restart "+name+" with --zone "+shell.Quote(was.Zone))
 		case n.Capacity != was.Capacity:
 			add(fmt.Sprintf("%s has the capacity %d", name, n.Capacity), fmt.Sprintf("restart %s with --capacity %d", name, was.Capacity))
 		}

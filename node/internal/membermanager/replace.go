@@ -11,9 +11,9 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/cluster/peer"
-	"ringbin/node/health"
 	"ringbin/node/internal/membership"
 	"ringbin/node/service/state"
+	"ringbin/node/shell"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
@@ -197,7 +197,7 @@ func (mm *Manager) checkNameTakeover(ctx context.Context, same []meta.Node) erro
 				Text: fmt.Sprintf("the member %s has this name and is unreachable: "+
 					"this node takes its place if that lasts another %s; start with --replace %s to take it now, "+
 					"or choose another --name",
-					describeMember(m), left.Round(time.Minute), health.ShellQuote(name)),
+					describeMember(m), left.Round(time.Minute), shell.Quote(name)),
 			}
 		}
 	}

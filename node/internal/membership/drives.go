@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"sync"
 
-	"ringbin/node/health"
+	"ringbin/node/shell"
 	"ringbin/storage"
 	"ringbin/storage/drive"
 )
@@ -35,7 +35,7 @@ func CheckMayFoundCluster(cfg Config) error {
 				"or restore a backup (docs/operate/hardware.md#replace-a-failed-ssd). "+
 				"Before a restore, stop the service or remove the container, so that this node is not restarted. "+
 				"To create an empty cluster anyway, first run \"ringbin drive add %s --take-over\"",
-				cfg.DataDir, cfg.Drives[i], m.DescribeOwner(), health.ShellQuote(cfg.Drives[i])),
+				cfg.DataDir, cfg.Drives[i], m.DescribeOwner(), shell.Quote(cfg.Drives[i])),
 		}
 	}
 	return nil

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"ringbin/node/health"
+	"ringbin/node/shell"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 	"ringbin/storage/meta"
@@ -166,10 +166,10 @@ func ReplacementShellCommand(dead meta.Node, members []meta.Node, join []string,
 		drives = " --drive PATHS"
 	}
 	if !HasDefaultName(dead) && len(MembersNamed(members, dead.Name)) == 1 {
-		name = " --name " + health.ShellQuote(dead.Name)
+		name = " --name " + shell.Quote(dead.Name)
 	}
 	return fmt.Sprintf("ringbin serve --replace %s%s --join %s --cluster-secret-file FILE --data-dir DIR%s",
-		memberNameOrID(dead, members), name, health.ShellQuote(strings.Join(join, ",")), drives)
+		memberNameOrID(dead, members), name, shell.Quote(strings.Join(join, ",")), drives)
 }
 
 // memberNameOrID returns a member's name for a command line, or its id if the name is
@@ -178,7 +178,7 @@ func memberNameOrID(m meta.Node, members []meta.Node) string {
 	if found, err := FindMember("", members, m.Name); err != nil || found.ID != m.ID || m.Name == "" {
 		return string(m.ID)
 	}
-	return health.ShellQuote(m.Name)
+	return shell.Quote(m.Name)
 }
 
 // defaultName returns the host's name and the RPC port, so that nodes on one host

@@ -11,7 +11,7 @@ import (
 
 	"ringbin/node/backup"
 	"ringbin/node/datadir"
-	"ringbin/node/health"
+	"ringbin/node/shell"
 	"ringbin/storage/drive"
 )
 
@@ -118,6 +118,6 @@ func giveFreshTarget(cmd *cobra.Command, target string) (undoIfUnused func()) {
 // warnIfNotGiven only warns, because the exit status must tell whether the command has done its work.
 func warnIfNotGiven(cmd *cobra.Command, owner datadir.Owner, dir string, err error) {
 	if err != nil && !errors.Is(err, syscall.EROFS) { // nothing is written there, and the command says so
-		Warn(cmd, `cannot give %s to the service's user: %v. Before you start the service, run "chown -R %d %s"`, dir, err, owner.UID, health.ShellQuote(dir+"/"))
+		Warn(cmd, `cannot give %s to the service's user: %v. Before you start the service, run "chown -R %d %s"`, dir, err, owner.UID, shell.Quote(dir+"/"))
 	}
 }

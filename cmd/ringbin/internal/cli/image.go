@@ -12,9 +12,9 @@ import (
 
 	"ringbin/cmd/internal/exitcode"
 	"ringbin/node/datadir"
-	"ringbin/node/health"
 	"ringbin/node/optionfile"
 	"ringbin/node/pathcheck"
+	"ringbin/node/shell"
 	"ringbin/storage"
 	"ringbin/storage/errcode"
 )
@@ -101,7 +101,7 @@ func adviseForContainer(cmd *cobra.Command, err error) error {
 
 	text := fmt.Sprintf(`data directory %s is not writable for the container's user %d. On the host, run `+
 		`"docker run --rm --user 0 -v SOURCE:%s --entrypoint chown IMAGE -R %[2]d:%[4]d %[5]s", with this container's image and the volume or directory that it mounts there`,
-		dir, os.Getuid(), health.ShellQuote(mountPoint), os.Getgid(), health.ShellQuote(existing))
+		dir, os.Getuid(), shell.Quote(mountPoint), os.Getgid(), shell.Quote(existing))
 	if owner := datadir.OwnerOf(existing); !owner.IsRoot() && owner.UID != os.Getuid() {
 		text += fmt.Sprintf(`. To keep the present owner instead, start the container with "--user %d:%d"`, owner.UID, owner.GID)
 	}
@@ -119,7 +119,7 @@ func explainRootInContainer(cmd *cobra.Command, args []string, err error) error 
 	if FindContainerNode(cmd) != nil {
 		words := []string{"docker exec -u 0 CONTAINER ringbin"}
 		for _, arg := range args {
-			words = append(words, health.ShellQuote(arg))
+			words = append(words, shell.Quote(arg))
 		}
 		advice = `On the host, run "` + strings.Join(words, " ") + `"`
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"ringbin/cmd/internal/exitcode"
-	"ringbin/node/health"
+	"ringbin/node/shell"
 	"ringbin/storage/meta"
 )
 
@@ -157,7 +157,7 @@ func QuotePathForShell(name string) string {
 	if strings.HasPrefix(name, "-") {
 		name = "./" + name
 	}
-	return health.ShellQuote(SanitizeForTerminal(name))
+	return shell.Quote(SanitizeForTerminal(name))
 }
 
 // OfflineLogger returns a logger that only writes errors.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"ringbin/node/backup"
-	"ringbin/node/health"
+	"ringbin/node/shell"
 )
 
 // PaymentCommand returns the command that repeats a payment. It does not sanitize, because a changed reference is
@@ -15,12 +15,12 @@ func PaymentCommand(p backup.LaterPayment) string {
 		verb = "reverse"
 	}
 
-	line := fmt.Sprintf("ringbin account %s %s --reference %s", verb, health.ShellQuote(p.Account), health.ShellQuote(p.Reference))
+	line := fmt.Sprintf("ringbin account %s %s --reference %s", verb, shell.Quote(p.Account), shell.Quote(p.Reference))
 	if p.AmountCents > 0 {
 		line += fmt.Sprintf(" --amount-cents %d", p.AmountCents)
 	}
 	if p.RefundID != "" {
-		line += " --refund-id " + health.ShellQuote(p.RefundID)
+		line += " --refund-id " + shell.Quote(p.RefundID)
 	}
 	if p.UpToBalance {
 		line += fmt.Sprintf(" --up-to-balance --max-cents %d", p.MaxCents)

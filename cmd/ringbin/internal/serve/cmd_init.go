@@ -19,10 +19,10 @@ import (
 	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/cli"
 	"ringbin/node/datadir"
-	"ringbin/node/health"
 	"ringbin/node/optionfile"
 	"ringbin/node/service/accounts"
 	"ringbin/node/service/operations"
+	"ringbin/node/shell"
 	"ringbin/storage/errcode"
 	"ringbin/storage/quantity"
 )
@@ -146,7 +146,7 @@ func runInit(cmd *cobra.Command, o *cli.ClientOptions, first accounts.FirstAccou
 		Public    bool     `json:"public"`
 	}(first)
 	r := initResult{Public: first.Public, Key: first.Key, AccessKey: first.AccessKey, Secret: first.Secret}
-	newKey := operatorCommandLine(o, "key create --account "+health.ShellQuote(first.Normalized().Email)+" --name new", true)
+	newKey := operatorCommandLine(o, "key create --account "+shell.Quote(first.Normalized().Email)+" --name new", true)
 	err = c.Call(cmd.Context(), http.MethodPost, "/api/admin/init", in, &r)
 
 	refused, responded := errors.AsType[*client.Error](err)
@@ -197,10 +197,10 @@ func operatorCommandLine(o *cli.ClientOptions, command string, withURL bool) str
 		line = "sudo " + line
 	}
 	if o.SecretFile != "" {
-		line += " --cluster-secret-file " + health.ShellQuote(o.SecretFile)
+		line += " --cluster-secret-file " + shell.Quote(o.SecretFile)
 	}
 	if urls := strings.Join(o.URLs, ","); withURL && urls != "http://"+cli.DefaultHTTP {
-		line += " --url " + health.ShellQuote(urls)
+		line += " --url " + shell.Quote(urls)
 	}
 	return line
 }
@@ -232,7 +232,7 @@ func (r initResult) print(w io.Writer, tokenCommand string) {
 		{"AWS_ACCESS_KEY_ID", r.AccessKey},
 		{"AWS_SECRET_ACCESS_KEY", r.Secret},
 	} {
-		line("  export %s=%s", v[0], health.ShellQuote(v[1]))
+		line("  export %s=%s", v[0], shell.Quote(v[1]))
 	}
 	line("  export AWS_REGION=%s AWS_DEFAULT_REGION=%[1]s", s3Region)
 

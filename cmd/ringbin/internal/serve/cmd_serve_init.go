@@ -15,8 +15,8 @@ import (
 	"ringbin/cmd/ringbin/internal/cli"
 	"ringbin/node"
 	"ringbin/node/datadir"
-	"ringbin/node/health"
 	"ringbin/node/service/accounts"
+	"ringbin/node/shell"
 )
 
 // addInitFlags adds the options with which a node creates the first account of a new cluster.
@@ -123,7 +123,7 @@ func loginSteps(cfg node.Config) []string {
 	}
 }
 
-func commandToPrint(path string) string { return commandForOperator("cat " + health.ShellQuote(path)) }
+func commandToPrint(path string) string { return commandForOperator("cat " + shell.Quote(path)) }
 
 // commandForOperator indents a command line, and in the image makes it one for the host.
 func commandForOperator(line string) string {
@@ -150,7 +150,7 @@ func initCommandLine(cfg node.Config, site, admin string) string {
 		if absolute, err := filepath.Abs(file); err == nil {
 			file = absolute
 		}
-		line = "ringbin init --cluster-secret-file " + health.ShellQuote(file)
+		line = "ringbin init --cluster-secret-file " + shell.Quote(file)
 	}
 
 	switch {
@@ -159,5 +159,5 @@ func initCommandLine(cfg node.Config, site, admin string) string {
 	case admin != "": // it needs no certificate
 		site = "http://" + cli.DialableAddress(admin)
 	}
-	return line + " --url " + health.ShellQuote(site)
+	return line + " --url " + shell.Quote(site)
 }
