@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"fmt"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+
 	"ringbin/node/shell"
 	"ringbin/storage"
 )
@@ -11,6 +13,22 @@ import (
 // A single node keeps a copy of node.json, because no other file has the id of its cluster, without which it cannot
 // decrypt its stored secrets. The copy is removed before node.json changes and written afterwards, so it may be missing
 // but is never outdated.
+
+// OpenForRecovery is like [OpenExisting], but also accepts a member that has lost node.json and its copy. Its identity
+// is then the zero value.
+func OpenForRecovery(path string) (*Dir, error) {
+	d := &Dir{fs: InheritingFS(vfs.Default), path: path}
+	_, err := d.fs.Stat(d.Path(IdentityFile))
+	hasLostBoth := path != "" && isNotExist(err) && d.hasLostIdentity() && !d.hasIntactIdentityCopy()
+	if !hasLostBoth {
+		return OpenExisting(path)
+	}
+
+	if d.lock, err = lockDataDir(d.fs, path); err != nil {
+		return nil, err
+	}
+	return d, nil
+}
 
 func (d *Dir) removeIdentityCopy() error {
 	if err := d.fs.Remove(d.Path(IdentityCopy)); err != nil && !isNotExist(err) {
@@ -41,15 +59,20 @@ func (d *Dir) hasLostIdentity() bool { return d.isOccupied(Raft) || d.Exists(Ide
 
 // identityDamageError says that node.json is "damaged" or "missing", and what to do.
 func (d *Dir) identityDamageError(state string, cause error) error {
-	remedy := `put back a good copy of the file. Without one, move the data directory away, and start the node with --join and --replace; ` +
-		`a single node needs "ringbin backup restore"`
-	if saved, err := d.ReadFile(IdentityCopy); err == nil && isIntactIdentity(saved) {
+	remedy := fmt.Sprintf(`put back a good copy of the file. Without one, on a single node, move any damaged file away and run "ringbin cluster recover --data-dir %s". `+
+		`In a cluster, move the data directory away, and start the node with --join and --replace`, shell.Quote(d.path))
+	if d.hasIntactIdentityCopy() {
 		remedy = fmt.Sprintf(`check the disk, and put back the node's own copy with "cp -p %s %s"`, shell.Quote(d.Path(IdentityCopy)), shell.Quote(d.Path(IdentityFile)))
 	}
 	return &storage.Error{
 		Op: "datadir.identityDamageError", Kind: storage.KindCorrupt, Code: "identity_damaged", Err: cause,
 		Text: fmt.Sprintf("%s is %s, and contains this node's identity: %s", d.Path(IdentityFile), state, remedy),
 	}
+}
+
+func (d *Dir) hasIntactIdentityCopy() bool {
+	saved, err := d.ReadFile(IdentityCopy)
+	return err == nil && isIntactIdentity(saved)
 }
 
 func isIntactIdentity(b []byte) bool {

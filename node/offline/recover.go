@@ -117,7 +117,7 @@ func Recover(ctx context.Context, o RecoverOptions) (RecoverReport, error) {
 	if o.Dial == nil {
 		o.Dial = new(net.Dialer).DialContext
 	}
-	d, err := datadir.OpenExisting(o.DataDir)
+	d, err := datadir.OpenForRecovery(o.DataDir)
 	if err != nil {
 		return RecoverReport{}, err
 	}
@@ -172,7 +172,8 @@ func (r *recovery) close() error {
 func (r *recovery) run(ctx context.Context) error {
 	const op = "offline.Recover"
 	id := r.d.Identity()
-	if id.Cluster == "" {
+	hasLostIdentity := id.Node == ""
+	if id.Cluster == "" && !hasLostIdentity {
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "this node has never been a member of a cluster: there is nothing to recover"}
 	}
 	if !r.d.Exists(datadir.Raft) && !id.IsAlone() || !r.d.Exists(datadir.Meta) {
@@ -181,6 +182,11 @@ func (r *recovery) run(ctx context.Context) error {
 	r.report.Node, r.report.Cluster = id.Node, id.Cluster
 	if err := r.replayLogOnCopy(); err != nil {
 		return err
+	}
+	if hasLostIdentity {
+		if err := r.restoreIdentity(); err != nil {
+			return err
+		}
 	}
 	r.listOtherMembers()
 	r.probeOtherMembers(ctx)
@@ -196,7 +202,7 @@ func (r *recovery) run(ctx context.Context) error {
 	if err != nil || !r.o.Do {
 		return err
 	}
-	if r.report.Index, err = r.log.ForceSingleVoter(id.Node, command); err != nil {
+	if r.report.Index, err = r.log.ForceSingleVoter(r.report.Node, command); err != nil {
 		return err
 	}
 	removed, err := r.ahead.RemovedNodes()
@@ -208,6 +214,37 @@ func (r *recovery) run(ctx context.Context) error {
 	err = r.d.UpdateIdentity(func(id *datadir.Identity) { id.Removed = removed })
 	r.report.Done = err == nil
 	return err
+}
+
+// restoreIdentity derives node.json from the state of a cluster that has never had another member. That node has founded
+// the cluster alone, so the cluster's id follows from its own. A dry run only reports the ids.
+func (r *recovery) restoreIdentity() error {
+	removed, err := r.ahead.RemovedNodes()
+	if err != nil {
+		return err
+	}
+	members := r.ahead.Nodes()
+	wasAlwaysAlone := len(members) == 1 && len(r.end.Members) == 1 && len(removed) == 0
+	if !wasAlwaysAlone {
+		return &storage.Error{
+			Op: "offline.Recover", Kind: storage.KindCorrupt,
+			Text: fmt.Sprintf("nothing was changed, because %s is missing and cannot be derived: the cluster has had other members, or was restored or promoted. "+
+				`Put back a copy of the file, recover another node, or move the data directory away and use "ringbin backup restore"`, r.d.Path(datadir.IdentityFile)),
+		}
+	}
+
+	self := members[0]
+	r.report.Node, r.report.Cluster = self.ID, cluster.DeriveID([]storage.NodeID{self.ID})
+	r.report.Voter = true
+	if !r.o.Do {
+		return nil
+	}
+	return r.d.UpdateIdentity(func(id *datadir.Identity) {
+		*id = datadir.Identity{
+			Format: datadir.FormatJournal, Node: self.ID, Incarnation: max(self.Incarnation, 1), Cluster: r.report.Cluster,
+			Peers: map[storage.NodeID]string{self.ID: self.RPC},
+		}
+	})
 }
 
 // replayLogOnCopy applies the whole Raft log to a copy of the metadata, which shows the state
