@@ -192,59 +192,64 @@ func (c Config) withDefaults() Config {
 
 // validate returns an error that names the first option that can't work.
 func (c Config) validate() error {
+	return cmp.Or(c.listFaults()...)
+}
+
+// listFaults returns an error for each group of options that is invalid.
+func (c Config) listFaults() (faults []error) {
 	const op = "node.Config"
-	bad := func(field, want string) error {
+	bad := func(field, want string) {
 		e := storage.Invalid(op, "", field, want)
 		e.Text = field + ": " + want
-		return e
+		faults = append(faults, e)
 	}
 	if c.IgnoredSecret != "" {
-		return bad("cluster-secret-file", "the node's data depends on "+PackagedSecretFile+", but "+c.IgnoredSecret+
+		bad("cluster-secret-file", "the node's data depends on "+PackagedSecretFile+", but "+c.IgnoredSecret+
 			" differs from it or cannot be read: configure that file, or a copy that the user ringbin can read")
 	}
 	if field, want := c.invalidAddressOption(); field != "" {
-		return bad(field, want)
+		bad(field, want)
 	}
 	if field, want := c.invalidTLSOption(); field != "" {
-		return bad(field, want)
+		bad(field, want)
 	}
 	if field, want := c.invalidNumberOption(); field != "" {
-		return bad(field, want)
+		bad(field, want)
 	}
 	if field, want := c.invalidStoreOption(); field != "" {
-		return bad(field, want)
+		bad(field, want)
 	}
 	if c.Replace != "" && len(c.Join) == 0 {
-		return bad("replace", "needs join with the RPC address of a member")
+		bad("replace", "needs join with the RPC address of a member")
 	}
 	if c.BootstrapExpect < 0 || c.BootstrapExpect > 1 && len(c.Join) == 0 {
-		return bad("bootstrap-expect", "needs join with the RPC addresses of the founders")
+		bad("bootstrap-expect", "needs join with the RPC addresses of the founders")
 	}
 	if field, want := c.SMTP.Fault(); field != "" {
-		return bad(field, want)
+		bad(field, want)
 	}
 	if field, want := c.OIDC.Fault(); field != "" {
-		return bad(field, want)
+		bad(field, want)
 	}
 	if field, want := backupschedule.Config(c.Backup).InvalidOption(c.DataDir); field != "" {
-		return bad(field, want)
+		bad(field, want)
 	}
 	if field, want := c.Init.invalidOption(); field != "" {
-		return bad(field, want)
+		bad(field, want)
 	}
 	if c.PasteBaseURL == "" && c.SMTP.Host != "" {
-		return bad("paste-base-url", "required with smtp-host: links in mails begin with it")
+		bad("paste-base-url", "required with smtp-host: links in mails begin with it")
 	}
 	if c.PasteBaseURL != "" && !addresses.IsBaseURL(c.PasteBaseURL) {
-		return bad("paste-base-url", "an absolute http or https URL without query")
+		bad("paste-base-url", "an absolute http or https URL without query")
 	}
 	if want := c.invalidDomainReason(); want != "" {
-		return bad("s3-domain", want)
+		bad("s3-domain", want)
 	}
 	if len(c.Join) > 0 && c.SecretFile == "" && len(c.Secret) == 0 {
-		return bad("cluster-secret-file", "required to join others")
+		bad("cluster-secret-file", "required to join others")
 	}
-	return nil
+	return faults
 }
 
 // invalidTLSOption returns the first option that leaves open how clients connect and the reason, or two empty strings.

@@ -13,38 +13,27 @@ import (
 	"ringbin/node/service/counters"
 )
 
-// Check returns an error if [Open] would refuse the configuration, or could not use a file that it
-// names. It opens no port and no data directory.
+// Check returns an error if [Open] would refuse the configuration, or could not use a file that it names. The error
+// joins all faults of the options, or if there are none, of the files. Check opens no port and no data directory.
 func (c Config) Check() error {
-	if err := c.withDefaults().validate(); err != nil {
-		return err
+	if faults := c.withDefaults().listFaults(); len(faults) > 0 {
+		return errors.Join(faults...)
 	}
-	if err := c.checkPortConflicts(); err != nil {
-		return err
-	}
-	if err := checkDirectory("data-dir", c.DataDir); err != nil {
-		return err
-	}
-	if err := c.checkBackupOptions(); err != nil {
-		return err
-	}
+
+	faults := []error{c.checkPortConflicts(), checkDirectory("data-dir", c.DataDir), c.checkBackupOptions()}
 	for _, path := range c.Drives { // a drive may be absent, because the node starts without it
-		if err := checkDirectory("drive", path); err != nil {
-			return err
-		}
+		faults = append(faults, checkDirectory("drive", path))
 	}
 	if len(c.Secret) > 0 || c.SecretFile != "" {
-		if _, err := optionfile.LoadClusterSecret(c.Secret, c.SecretFile); err != nil {
-			return err
-		}
+		_, err := optionfile.LoadClusterSecret(c.Secret, c.SecretFile)
+		faults = append(faults, err)
 	}
 	if c.TLSCert != "" {
-		if _, err := httpserver.OpenCertificate(c.TLSCert, c.TLSKey); err != nil {
-			return err
-		}
+		_, err := httpserver.OpenCertificate(c.TLSCert, c.TLSKey)
+		faults = append(faults, err)
 	}
 	_, err := counters.OpenGeoIP(c.GeoIPFile)
-	return err
+	return errors.Join(append(faults, err)...)
 }
 
 // checkBackupOptions returns an error if the node could not make its scheduled backups with these options. [Open] does

@@ -118,9 +118,15 @@ func TestDoctorBeforeUpgrade(t *testing.T) {
 			at := olderNode(t, c.level, token, c.reasons, c.settings)
 			code, out, problems := failing("doctor", "--output=json", "--admin-url="+at, "--cluster-secret-file="+c.secret)
 
-			var nodes []struct{ Findings []health.Finding }
+			var nodes []struct {
+				Status   string
+				Findings []health.Finding
+			}
 			if err := json.Unmarshal([]byte(out), &nodes); err != nil || len(nodes) != 1 {
 				t.Fatalf("%v: %s%s", err, out, problems)
+			}
+			if (nodes[0].Status == "ok") != (c.want == "") {
+				t.Errorf("the node is %s with the findings %q", nodes[0].Status, c.want)
 			}
 			var codes []string
 			for _, f := range nodes[0].Findings {

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"os"
 	"regexp"
 	"strings"
 
@@ -69,12 +70,31 @@ func RootCauseMessage(err error) string {
 
 // ExplainError adds the cause and the next step to the error of a command that was run with the given arguments.
 func ExplainError(cmd *cobra.Command, args []string, err error) error {
+	isOfWrongServer := mayBeWrongServer(err)
 	err = explainSecretMismatch(cmd, err)
 	err = AddAdviceToError(err)
+	if isOfWrongServer && variableOverridesConfigURL(cmd) {
+		err = fmt.Errorf("%w. The URL is from %s, which overrides --config: unset it to reach the node of that file", err, EnvName("url"))
+	}
 	err = adviseForContainer(cmd, err)
 	err = explainFileError(err)
 	err = explainRootInContainer(cmd, args, err)
 	return nameContainerUser(cmd, err)
+}
+
+// mayBeWrongServer reports whether a server was not reached, has refused the credential, or lacks the route.
+func mayBeWrongServer(err error) bool {
+	_, isUnreached := errors.AsType[*url.Error](err)
+	e, responded := errors.AsType[*client.Error](err)
+	return isUnreached || responded && (e.Status == http.StatusUnauthorized || e.NoRoute())
+}
+
+// variableOverridesConfigURL reports whether a command uses the URL of the environment, although --config has one.
+func variableOverridesConfigURL(cmd *cobra.Command) bool {
+	config, _ := GivenConfig(cmd)
+	namesNode := config.Options["data-dir"] != nil || config.Options["url"] != nil
+	variable := os.Getenv(EnvName("url"))
+	return namesNode && variable != "" && strings.Join(listOption(cmd, "url"), ",") == variable
 }
 
 // explainSecretMismatch explains an HTTP 401. If the rejected token was derived from a cluster secret, it

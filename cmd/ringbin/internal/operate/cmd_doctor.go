@@ -100,6 +100,9 @@ to do before the upgrade. It needs the cluster secret to check the settings for 
 			if !ready && e.Status != "unreachable" {
 				e.Findings = addUpgradeFindings(cmd.Context(), c, operator, e.Findings)
 			}
+			if e.Status == "ok" && len(e.Findings) > 0 { // the node knows neither of the upgrade nor of this machine's checks
+				e.Status = "degraded"
+			}
 			all = append(all, e)
 		}
 		if dir != "" {

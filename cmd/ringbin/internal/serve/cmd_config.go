@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -58,7 +59,7 @@ checks that file under systemd, the command tests every path as the service sees
 			}
 			ofNode, err := c.run()
 			if err != nil {
-				return exitcode.Usagef("%s: %s", path, cli.ErrorLine(err))
+				return exitcode.Usagef("%s: %s", path, describeFaults(err))
 			}
 
 			return cli.PrintResult(cmd, map[string]any{"file": path, "options": len(file), "node": ofNode}, func(w io.Writer) {
@@ -79,4 +80,18 @@ checks that file under systemd, the command tests every path as the service sees
 	}
 
 	return cli.ParentCommand("config", "Work with configuration files", check)
+}
+
+// describeFaults is [cli.ErrorLine] for each of several joined errors, of which that function would show only one.
+func describeFaults(err error) string {
+	joined, isJoined := err.(interface{ Unwrap() []error }) //nolint:errorlint // a wrapper's own text must stay
+	if !isJoined {
+		return cli.ErrorLine(err)
+	}
+
+	var lines []string
+	for _, fault := range joined.Unwrap() {
+		lines = append(lines, describeFaults(fault))
+	}
+	return cli.ErrorLine(errors.New(strings.Join(lines, "\n")))
 }
