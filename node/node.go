@@ -31,7 +31,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	iofs "io/fs"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -185,8 +184,7 @@ func Open(ctx context.Context, cfg Config, handlers func(*Service) Handlers) (*N
 
 // open starts the parts from the bottom up: disk, trust, ports, consensus, HTTP.
 func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error {
-	_, err := n.fs.Stat(n.fs.PathJoin(n.cfg.DataDir, datadir.IdentityFile))
-	if errors.Is(err, iofs.ErrNotExist) && len(n.cfg.Join) == 0 { // before anything is written to what may be a mount point
+	if datadir.IsNew(n.fs, n.cfg.DataDir) && len(n.cfg.Join) == 0 { // before anything is written to what may be a mount point
 		if err := membership.CheckMayFoundCluster(n.cfg.forMembership()); err != nil {
 			return err
 		}
@@ -194,6 +192,7 @@ func (n *Node) open(ctx context.Context, handlers func(*Service) Handlers) error
 	if err := n.refuseOlderNodes(ctx); err != nil {
 		return err
 	}
+	var err error
 	if n.dir, err = datadir.Open(n.fs, n.cfg.DataDir); err != nil {
 		return err
 	}

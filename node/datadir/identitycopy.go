@@ -57,6 +57,13 @@ func (d *Dir) updateIdentityCopy() {
 // Raft log, which has the votes of the old one.
 func (d *Dir) hasLostIdentity() bool { return d.isOccupied(Raft) || d.Exists(IdentityCopy) }
 
+// IsNew reports whether a data directory has no identity, and has not lost one either.
+func IsNew(fs vfs.FS, path string) bool {
+	d := &Dir{fs: fs, path: path}
+	_, err := fs.Stat(d.Path(IdentityFile))
+	return isNotExist(err) && !d.hasLostIdentity()
+}
+
 // identityDamageError says that node.json is "damaged" or "missing", and what to do.
 func (d *Dir) identityDamageError(state string, cause error) error {
 	remedy := fmt.Sprintf(`put back a good copy of the file. Without one, on a single node, move any damaged file away and run "ringbin cluster recover --data-dir %s". `+

@@ -172,7 +172,7 @@ func (r *recovery) close() error {
 func (r *recovery) run(ctx context.Context) error {
 	const op = "offline.Recover"
 	id := r.d.Identity()
-	hasLostIdentity := id.Node == ""
+	hasLostIdentity := id.Format == 0 // no file has that format
 	if id.Cluster == "" && !hasLostIdentity {
 		return &storage.Error{Op: op, Kind: storage.KindConflict, Text: "this node has never been a member of a cluster: there is nothing to recover"}
 	}
