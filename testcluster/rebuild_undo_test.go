@@ -26,8 +26,22 @@ import (
 func TestUndoAfterReplacedDatabase(t *testing.T) {
 	testenv.Long(t)
 	testcluster.Parallel(t)
+	undoWithReplacedDatabase(t, true)
+}
+
+// TestUndoWhileDatabaseIsReplaced: deleted content is not copied until the old database is about to go.
+func TestUndoWhileDatabaseIsReplaced(t *testing.T) {
+	testenv.Long(t)
+	testcluster.Parallel(t)
+	undoWithReplacedDatabase(t, false)
+}
+
+func undoWithReplacedDatabase(t *testing.T, awaitRemoval bool) {
+	t.Helper()
 	c := testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, cfg *node.Config) {
-		cfg.RebuildKeep = time.Millisecond
+		if awaitRemoval {
+			cfg.RebuildKeep = time.Millisecond
+		}
 	}})
 	_, key := c.Account(1_000_000)
 	contents := [][]byte{content(1, 500), content(2, 30_000), content(3, 900_000)}
@@ -49,7 +63,7 @@ func TestUndoAfterReplacedDatabase(t *testing.T) {
 	c.WaitReady()
 	wait.For(t, repairWait, "the end of the old database", func() bool {
 		_, err := os.Stat(filepath.Join(c.DataDir(0), datadir.Blobs, "db"))
-		return errors.Is(err, os.ErrNotExist)
+		return !awaitRemoval || errors.Is(err, os.ErrNotExist)
 	})
 
 	r := undoUntilDone(c.Client(0, key), undo.Request{Selection: undo.Selection{Place: undo.Uploads, Since: time.Now().Add(-time.Hour)}})

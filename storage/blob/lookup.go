@@ -54,8 +54,8 @@ func (s *Store) CopyStatus(cid storage.CID) (storage.CopyStatus, error) {
 	}
 	if old, done := s.acquireReplacedStore(); old != nil {
 		defer done()
-		if status, err := old.CopyStatus(cid); err == nil && status == storage.CopyGood {
-			return storage.CopyGood, nil
+		if status, err := old.CopyStatus(cid); err != nil || status == storage.CopyGood {
+			return status, err
 		}
 	}
 	if ok {

@@ -30,12 +30,22 @@ func (s *Store) Open(ctx context.Context, cid storage.CID, offset, length int64)
 		return nil, err
 	}
 	r, oldErr := old.openCopy(ctx, cid, offset, length)
-	if oldErr != nil {
-		done()
+	if oldErr == nil {
+		r.done = done
+		return r, nil
+	}
+	done()
+	if ProvesNoGoodCopy(oldErr) {
 		return nil, err
 	}
-	r.done = done
-	return r, nil
+	return nil, oldErr
+}
+
+// ProvesNoGoodCopy reports whether the error of reading a blob shows that its copy is absent or corrupt. Any other
+// error may be temporary, so the bytes must be kept.
+func ProvesNoGoodCopy(err error) bool {
+	kind := storage.KindOf(err)
+	return kind == storage.KindNotFound || kind == storage.KindCorrupt
 }
 
 // openCopy opens a range of a blob in the current database. Unlike Open, it does not fall back to a

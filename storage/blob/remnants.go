@@ -27,7 +27,11 @@ func (s *Store) Remnants(ctx context.Context, contents []storage.CID) ([][]stora
 		if all[i], err = s.indexedRemnants(content); err != nil {
 			return nil, err
 		}
-		for _, name := range append(files[i], s.NamesInReplacedDatabase(content)...) {
+		replaced, err := s.NamesInReplacedDatabase(content)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range append(files[i], replaced...) {
 			if !slices.ContainsFunc(all[i], func(r storage.Remnant) bool { return r.Name == name }) {
 				all[i] = append(all[i], storage.Remnant{Name: name, Suspect: true})
 			}
@@ -82,18 +86,28 @@ func (s *Store) mayHaveGoodChunks(name storage.CID, held bool) bool {
 }
 
 // NamesInReplacedDatabase returns the blobs of some content in the database that is being replaced, as far as
-// that can still list them.
-func (s *Store) NamesInReplacedDatabase(content storage.CID) []storage.CID {
+// its corruption still lets it list them.
+func (s *Store) NamesInReplacedDatabase(content storage.CID) (names []storage.CID, _ error) {
 	old, done := s.acquireReplacedStore()
 	if old == nil {
-		return nil
+		return nil, nil
 	}
 	defer done()
-	names, _ := old.candidateNames(content) // it is known to be corrupt
-	return slices.DeleteFunc(names, func(name storage.CID) bool {
+
+	candidates, err := old.candidateNames(content)
+	if err != nil && !ProvesNoGoodCopy(err) {
+		return nil, err
+	}
+	for _, name := range candidates {
 		c, held, err := old.readCopyState(name)
-		return err != nil || !held || c.place != inDatabase
-	})
+		if err != nil {
+			return nil, err
+		}
+		if held && c.place == inDatabase {
+			names = append(names, name)
+		}
+	}
+	return names, nil
 }
 
 // partlyIndexedDrives returns the readable drives that may have files without an index row: those out of service, those

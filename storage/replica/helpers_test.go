@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"ringbin/storage"
 	"ringbin/storage/blob"
@@ -58,6 +59,7 @@ var errBroke = errors.New("connection broke")
 type testNode struct {
 	id    storage.NodeID
 	fs    *vfs.MemFS
+	disk  errorfs.Injector // if set, the next openStore injects its errors
 	store *blob.Store
 	owner *Owner
 	vouch HolderState
@@ -220,7 +222,11 @@ func rotTables(t *testing.T, fs *vfs.MemFS, bytesOf []byte) (found int) {
 
 func (c *testCluster) openStore(n *testNode) {
 	c.t.Helper()
-	store, err := blob.Open("blobs", blob.Options{FS: n.fs, CacheBytes: 1 << 20, MemTableBytes: 1 << 20, FreeFloorBytes: -1, OnCorrupt: func(cid storage.CID, _ error) {
+	var fs vfs.FS = n.fs
+	if n.disk != nil {
+		fs = errorfs.Wrap(fs, n.disk)
+	}
+	store, err := blob.Open("blobs", blob.Options{FS: fs, CacheBytes: 1 << 20, MemTableBytes: 1 << 20, FreeFloorBytes: -1, OnCorrupt: func(cid storage.CID, _ error) {
 		if n == c.self {
 			c.r.OnCorrupt(cid)
 		}

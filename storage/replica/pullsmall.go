@@ -18,7 +18,7 @@ func (r *Replicator) pullSmall(ctx context.Context, window []*missingCopy, resto
 		bytesMax = min(bytesMax, int64(r.pulls.rate.Limit()))
 	}
 	b := &pullBundle{r: r, stored: map[storage.CID]bool{}, failed: map[storage.NodeID]bool{}, owners: map[int][]storage.NodeID{}}
-	for small := slices.DeleteFunc(slices.Clone(window), b.isTooLarge); len(small) > 0 && ctx.Err() == nil; {
+	for small := slices.DeleteFunc(slices.Clone(window), r.isTooLargeForBundle); len(small) > 0 && ctx.Err() == nil; {
 		cids := firstBundle(small, bytesMax)
 		b.pull(ctx, slices.Clone(cids))
 		for _, l := range small[:len(cids)] {
@@ -50,8 +50,8 @@ type pullBundle struct {
 	owners map[int][]storage.NodeID // by partition, in the order in which to ask them
 }
 
-func (b *pullBundle) isTooLarge(l *missingCopy) bool {
-	return l.cid.IsShard() || !b.r.o.Owner.store.IsSmall(l.cid)
+func (r *Replicator) isTooLargeForBundle(l *missingCopy) bool {
+	return l.cid.IsShard() || !r.o.Owner.store.IsSmall(l.cid)
 }
 
 // pull fetches and stores one bundle. A node works on one at a time, which bounds the memory, and keeps repair and a

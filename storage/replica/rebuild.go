@@ -33,10 +33,19 @@ func (r *Replicator) canFinishRebuild() bool {
 }
 
 // isOnlyInOldStore reports whether the old, replaced database has a copy that the new one lacks. A copy that
-// is known to be corrupt does not count.
-func (r *Replicator) isOnlyInOldStore(cid storage.CID) bool {
+// is known to be corrupt does not count. After an error, there may be a good one.
+func (r *Replicator) isOnlyInOldStore(cid storage.CID) (bool, error) {
 	status, err := r.o.Owner.store.CopyStatus(cid)
-	return err == nil && status == storage.CopyGood
+	return status == storage.CopyGood, err
+}
+
+// mustSaveUnowned reports whether the old database may have the last copy of a blob that this node does not own.
+func (p *pass) mustSaveUnowned(cid storage.CID) bool {
+	isThere, err := p.r.isOnlyInOldStore(cid)
+	if err != nil { // fetching every blob that cannot be looked up could fill this node
+		return !p.r.mayGiveUp(p.ctx, cid, p.r.standingForRepair(cid))
+	}
+	return isThere
 }
 
 // queueOtherForm queues the blobs in the old database that belong to a listed blob's content, but not to its form. Removing
@@ -50,8 +59,12 @@ func (p *pass) queueOtherForm(listed storage.CID) error {
 	if err != nil {
 		return err
 	}
+	found, err := r.o.Owner.store.NamesInReplacedDatabase(form.Content)
+	if err != nil {
+		p.unsaved = err // the pass goes on, so that a bad sector does not stop the repair of other blobs
+	}
 	// The record has the names of the most recent shards even if the old database can no longer list them.
-	others := slices.Concat(form.Shards, r.o.Owner.store.NamesInReplacedDatabase(form.Content))
+	others := slices.Concat(form.Shards, found)
 	slices.SortFunc(others, storage.CID.Compare)
 	for _, cid := range slices.Compact(others) {
 		if slices.Contains(form.Blobs(), cid) {
@@ -61,7 +74,12 @@ func (p *pass) queueOtherForm(listed storage.CID) error {
 		if err != nil {
 			return err
 		}
-		if (!held || info.Corrupt) && r.isOnlyInOldStore(cid) && !r.mayGiveUp(p.ctx, cid, r.standingForRepair(cid)) {
+		if held && !info.Corrupt {
+			continue
+		}
+		isThere, err := r.isOnlyInOldStore(cid)
+		mayBeThere := isThere || err != nil
+		if mayBeThere && !r.mayGiveUp(p.ctx, cid, r.standingForRepair(cid)) {
 			p.window = append(p.window, &missingCopy{cid: cid, corrupt: held})
 		}
 	}
@@ -137,12 +155,13 @@ func (p *pass) hasSiblingsOnOtherNodes(l *missingCopy) bool {
 // are then removed earlier, provided that every missing copy is safe on other nodes (invariant I13).
 func (p *pass) finishRebuild(st Status) error {
 	r, store := p.r, p.r.o.Owner.store
-	noRoom := p.noRoom.Load()
-	isUnusedSafe, err := p.saveUnusedContent()
-	if err != nil {
-		return err
+	if p.mayRemoveReplaced(st) {
+		p.unsaved = p.saveUnusedContent() // it reads all records, so it runs only when nothing else keeps the databases
 	}
-	if isUnusedSafe && p.mayRemoveReplaced(st) {
+	if p.unsaved != nil && p.ctx.Err() == nil {
+		r.o.Logger.Warn("the corrupt database is kept until all its content is copied: check the disk and its free space", "err", p.unsaved)
+	}
+	if p.mayRemoveReplaced(st) {
 		if st.Missing > 0 {
 			r.o.Logger.Warn("removing the corrupt database to free space: other nodes have a write quorum of each missing replica", "missing", st.Missing)
 		}
@@ -150,8 +169,10 @@ func (p *pass) finishRebuild(st Status) error {
 			return err
 		}
 	}
+
+	noRoom := p.noRoom.Load() || storage.KindOf(p.unsaved) == storage.KindFull
 	switch {
-	case !r.IsRebuilding() || st.Missing == 0:
+	case !r.IsRebuilding() || st.Missing == 0 && !noRoom:
 		r.blockedBy.Store(nil)
 	case noRoom && r.blockedBy.Load() == nil:
 		replaced, err := store.MeasureReplacedDatabases()
@@ -163,7 +184,7 @@ func (p *pass) finishRebuild(st Status) error {
 
 // mayRemoveReplaced is the rule of finishRebuild, for a pass that has finished with this status.
 func (p *pass) mayRemoveReplaced(st Status) bool {
-	if !p.keptLongEnough || st.Lost != 0 {
+	if !p.keptLongEnough || st.Lost != 0 || p.unsaved != nil {
 		return false
 	}
 	if st.Missing == 0 {

@@ -4,52 +4,63 @@ import (
 	"slices"
 
 	"ringbin/storage"
+	"ringbin/storage/blob"
 )
 
 // saveUnusedContent copies content that was deleted or has expired, but can still return, from the database that is being
 // replaced. Repair ignores such content, so removing that database would erase it before its grace period is over.
 //
-// It reports false if the only replica of some content could not be saved.
-func (p *pass) saveUnusedContent() (isSafe bool, err error) {
-	r := p.r
-	if !r.IsRebuilding() || r.o.Unused == nil {
-		return true, nil
+// After an error, that database must stay. Until it goes, an undo fetches the content from it.
+func (p *pass) saveUnusedContent() error {
+	if p.r.o.Unused == nil {
+		return nil
 	}
 
-	isSafe = true
-	for after := (*storage.CID)(nil); ; {
-		names, next, err := r.o.Unused(after, pageSize)
+	for after := (*storage.CID)(nil); p.ctx.Err() == nil; {
+		names, next, err := p.r.o.Unused(after, pageSize)
 		if err != nil {
-			return false, err
+			return err
 		}
-		unsaved := p.salvageAll(names)
-		isSafe = isSafe && !slices.ContainsFunc(unsaved, p.hasOneReplica)
-		if err := p.ctx.Err(); err != nil || next == nil {
-			return isSafe && err == nil, err
+		if err := p.salvageAll(names); err != nil || next == nil {
+			return err
 		}
 		after = next
 	}
+	return p.ctx.Err()
 }
 
-// salvageAll copies blobs from the replaced database, and returns the intact ones that it could not copy.
-func (p *pass) salvageAll(names []storage.CID) (unsaved []storage.CID) {
+// salvageAll copies blobs from the replaced database. It stops at the first that may be intact there, but that it can
+// neither copy nor find on other nodes.
+func (p *pass) salvageAll(names []storage.CID) error {
 	store := p.r.o.Owner.store
-	needsNoCopy := func(cid storage.CID) bool {
+	isSaved := func(cid storage.CID) bool {
 		info, held, err := store.Stat(cid)
-		return err == nil && held && !info.Corrupt || !p.r.isOnlyInOldStore(cid)
+		return err == nil && held && !info.Corrupt
 	}
 
-	names = slices.DeleteFunc(names, needsNoCopy)
-	store.SalvageSmall(p.ctx, names)
-	for _, cid := range slices.DeleteFunc(names, needsNoCopy) {
+	names = slices.DeleteFunc(names, isSaved)
+	for small := slices.DeleteFunc(missingCopiesOf(names), p.r.isTooLargeForBundle); len(small) > 0; {
+		bundle := firstBundle(small, storage.FetchBytesMax)
+		store.SalvageSmall(p.ctx, bundle)
+		small = small[len(bundle):]
+	}
+
+	for _, cid := range slices.DeleteFunc(names, isSaved) {
 		err := store.SalvageBlob(p.ctx, cid)
-		if err != nil && storage.KindOf(err) != storage.KindCorrupt && storage.KindOf(err) != storage.KindNotFound {
-			unsaved = append(unsaved, cid)
+		if err != nil && !blob.ProvesNoGoodCopy(err) && !p.isOnOtherNodes(cid) {
+			return err
 		}
 	}
-	return unsaved
+	return nil
 }
 
-func (p *pass) hasOneReplica(cid storage.CID) bool {
-	return !cid.IsShard() && len(p.cur.OwnersOf(cid)) == 1
+// isOnOtherNodes reports whether other nodes confirm that they can restore a blob. Owning it proves nothing, because
+// repair and rebalancing ignore unused content.
+func (p *pass) isOnOtherNodes(cid storage.CID) bool {
+	if cid.IsShard() {
+		return p.hasSiblingsOnOtherNodes(&missingCopy{cid: cid})
+	}
+	return slices.ContainsFunc(p.r.peersToReadFrom(cid), func(id storage.NodeID) bool {
+		return p.r.areWitnessesGood(p.ctx, []storage.Witness{{Node: id, CID: cid}})
+	})
 }

@@ -132,6 +132,7 @@ type pass struct {
 	keptLongEnough bool         // a replaced database exists, and no receipt for its copies is valid any more
 	noRoom         atomic.Bool  // a copy did not fit on this node
 	safeElsewhere  atomic.Int64 // missing copies that allow the early removal of a replaced database
+	unsaved        error        // why a replaced database may have needed blobs that are not counted as missing
 
 	shardsLacking atomic.Int64 // like Status.ShardsLacking, for the shards that the pass has not restored
 
@@ -189,7 +190,7 @@ func (p *pass) queueIfMissing(cid storage.CID) error {
 	if owned {
 		p.checked++
 	}
-	if held && !info.Corrupt || !owned && !p.r.isOnlyInOldStore(cid) {
+	if held && !info.Corrupt || !owned && !p.mustSaveUnowned(cid) {
 		return nil
 	}
 	p.window = append(p.window, &missingCopy{cid: cid, corrupt: held})

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"ringbin/storage"
+	"ringbin/storage/blob"
 	"ringbin/storage/errcode"
 	"ringbin/storage/progress"
 )
@@ -88,7 +89,11 @@ func (r *Replicator) locateGoodReplicas(ctx context.Context, window []*missingCo
 	}
 	r.queryCopyStatus(ctx, owners, true)
 	for _, l := range window {
-		if r.isOnlyInOldStore(l.cid) {
+		isThere, err := r.isOnlyInOldStore(l.cid)
+		switch {
+		case err != nil:
+			l.recordSilence(r.o.Owner.id, true)
+		case isThere:
 			l.good = append(l.good, r.o.Owner.id)
 		}
 	}
@@ -210,13 +215,10 @@ func (p *pass) restoreMissing(end bool) error {
 			l.good, l.remains, l.salvage = []storage.NodeID{p.r.o.Owner.id}, nil, nil
 		}
 		switch {
-		case l.isLost() && p.r.o.Owner.store.SalvageBlob(p.ctx, l.cid) == nil:
-			// No other node has a good copy, but Adopt has recovered the bytes from this node's old, corrupt
-			// database, although that database's metadata about the blob was incomplete.
-		case l.isLost() && current:
-			p.declareLostIfReferenced(l)
+		case l.isLost():
+			p.salvageOrDeclareLost(l, current)
 		case l.sources() == 0:
-			p.countMissing(l) // an owner did not reply, or this node's metadata may be old
+			p.countMissing(l) // an owner did not reply
 		default:
 			p.slots <- struct{}{}
 			p.wg.Go(func() {
@@ -226,6 +228,21 @@ func (p *pass) restoreMissing(end bool) error {
 		}
 	}
 	return nil
+}
+
+// salvageOrDeclareLost handles a blob of which no node reports a good copy. This node's old database may have its bytes
+// nevertheless, because the report depends on other rows too.
+func (p *pass) salvageOrDeclareLost(l *missingCopy, isMetadataFresh bool) {
+	err := p.r.o.Owner.store.SalvageBlob(p.ctx, l.cid)
+	switch {
+	case err == nil:
+	case !blob.ProvesNoGoodCopy(err):
+		p.recordFailedFetch(l, err)
+	case isMetadataFresh:
+		p.declareLostIfReferenced(l)
+	default:
+		p.countMissing(l)
+	}
 }
 
 // countMissing counts a copy that the pass has not restored.
