@@ -246,7 +246,11 @@ var errDriveOut = errors.New("its drive is out of service")
 // caller, Reader.readPiece, may have returned already.
 func (r *Reader) readChunk(i, end int64, buf []byte) (chunks []byte, err error) {
 	if r.suspect && r.from == nil {
-		return r.readChunkFromDatabase(i, end, buf)
+		chunks, err = r.readChunkFromDatabase(i, end, buf)
+		if errors.Is(err, pebble.ErrNotFound) {
+			return nil, storage.E("blob.readChunk", storage.KindNotFound, err)
+		}
+		return chunks, err
 	}
 	if r.from != nil {
 		if chunks, err = r.readChunkFromDrive(r.from, i, end, buf); err != nil && !r.suspect && storage.KindOf(err) == storage.KindCorrupt {
@@ -347,15 +351,27 @@ func (r *Reader) readChunkFromDatabase(i, end int64, buf []byte) ([]byte, error)
 	}
 	lay := r.s.lay
 	key := lay.chunkKey(r.cid, uint32(i))
+	isTiny := r.cid.Size() <= lay.tinyMax // then r is suspect, because locateCopy has not loaded the content
+	if isTiny {
+		key = lay.chunkKey(r.cid, headerChunk)
+	}
+
 	var chunk []byte
-	err := r.s.readRow(r.cid, key, func(v []byte) error {
+	use := func(v []byte) error {
 		b, err := verifyAndStripChecksum(key, v)
+		if err == nil && isTiny {
+			_, b, err = parseHeader(r.cid, b)
+		}
 		if err == nil && int64(len(b)) != min(lay.chunk, r.cid.Size()-i*lay.chunk) {
 			err = errors.New("chunk has the wrong size")
 		}
 		chunk = append(buf[:0], b...)
 		return err
-	})
+	}
+	err := r.s.readRow(r.cid, key, use)
+	if r.suspect && r.s.opts.replaced && storage.KindOf(err) == storage.KindCorrupt {
+		err = r.s.readHiddenRow(r.cid, key, err, use)
+	}
 	return chunk, err
 }
 

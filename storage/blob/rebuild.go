@@ -3,6 +3,7 @@ package blob
 import (
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -131,7 +132,7 @@ func (s *Store) SalvageSmall(ctx context.Context, cids []storage.CID) {
 	var newest Mark
 	for _, cid := range cids { // SalvageBlob reports the errors
 		info, _, err := old.Stat(cid)
-		content, _ := old.ReadSmall(ctx, cid)
+		content, _ := old.readSuspectSmall(ctx, cid)
 		if blob, mismatch := storage.VerifyBlob(cid, content); err == nil && mismatch == nil {
 			blobs, newest = append(blobs, blob), Mark{max(newest.Generation, info.Generation), max(newest.Time, info.Time)}
 		}
@@ -139,28 +140,86 @@ func (s *Store) SalvageSmall(ctx context.Context, cids []storage.CID) {
 	s.PutAll(ctx, blobs, newest)
 }
 
+// readSuspectSmall is like ReadSmall, but ignores what is known about the copy. The caller must verify the result.
+func (s *Store) readSuspectSmall(ctx context.Context, cid storage.CID) ([]byte, error) {
+	r, err := s.openSuspect(ctx, nil, cid, 0, -1)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = r.Close() }() // never fails
+
+	content := make([]byte, cid.Size())
+	_, err = io.ReadFull(r, content)
+	return content, err
+}
+
+// salvageKey stands for a whole blob among the remembered errors of its rows.
+var salvageKey = []byte("salvage")
+
 // SalvageBlob copies a blob from the database that is being replaced, or else from a drive that is out of service. The
 // error is KindNotFound if there is no such copy, and KindCorrupt if the copy failed a check.
+//
+// Only the hash decides whether the old database's copy is good, because a quarantine or an unreadable mark can be due
+// to the damage of another table. A lost mark permits no erasure: the content is condemned after this call, if ever.
 func (s *Store) SalvageBlob(ctx context.Context, cid storage.CID) error {
+	const op = "blob.SalvageBlob"
 	old, done := s.acquireReplacedStore()
 	if old == nil {
 		return s.copySpareFile(ctx, cid)
 	}
 	defer done()
-	info, _, err := old.Stat(cid)
+	if err := old.damage.cachedRowError(cid, salvageKey); err != nil {
+		return storage.E(op, storage.KindCorrupt, err)
+	}
+	info, held, err := old.Stat(cid)
 	if err != nil {
 		return err
 	}
-	r, err := old.Open(ctx, cid, 0, -1)
-	if err != nil {
-		return err
+	if !held {
+		return storage.E(op, storage.KindNotFound, nil)
 	}
-	_, err = s.Put(ctx, cid, r, Mark{Generation: info.Generation, Time: info.Time})
-	_ = r.Close() // never fails
-	if storage.CodeOf(err) == errcode.HashMismatch {
-		return old.quarantineCorrupt(cid, err)
+
+	fault, err := s.copySuspect(ctx, old, info)
+	if fault != nil {
+		old.damage.cacheRowError(cid, salvageKey, fault)
+		return old.quarantineCorrupt(cid, fault)
+	}
+	if ProvesNoGoodCopy(err) { // it concerns the new database
+		return storage.E(op, storage.KindInternal, err)
 	}
 	return err
+}
+
+// copySuspect copies a blob from the old database. A `fault` proves that its bytes there are incomplete or wrong.
+func (s *Store) copySuspect(ctx context.Context, old *Store, info storage.BlobInfo) (fault, err error) {
+	r, err := old.openSuspect(ctx, nil, info.CID, 0, -1)
+	if ProvesNoGoodCopy(err) {
+		return err, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = r.Close() }() // never fails
+
+	body := &watchedReader{Reader: r}
+	_, err = s.Put(ctx, info.CID, body, Mark{Generation: info.Generation, Time: info.Time})
+	if ProvesNoGoodCopy(body.err) || storage.CodeOf(err) == errcode.HashMismatch {
+		return err, nil
+	}
+	return nil, err
+}
+
+// watchedReader remembers the error of its last read.
+type watchedReader struct {
+	io.Reader
+
+	err error
+}
+
+// Read implements io.Reader.
+func (w *watchedReader) Read(p []byte) (n int, _ error) {
+	n, w.err = w.Reader.Read(p)
+	return n, w.err
 }
 
 // FinishRebuild removes the corrupt database that was replaced, and any database that QuarantineDatabase has renamed.

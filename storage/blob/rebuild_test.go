@@ -111,6 +111,8 @@ func TestRottenDatabaseIsReplaced(t *testing.T) {
 		case readErr != nil && bytes.HasPrefix(b, got) && status != storage.CopyGood && storage.KindOf(adopted) == storage.KindCorrupt:
 			bad++
 			put(t, s, b, Mark{Generation: 9})
+		case readErr != nil && len(got) == 0 && status != storage.CopyGood && adopted == nil:
+			// Only its mark was in the corrupt block, and mustHold checks the bytes.
 		default:
 			t.Errorf("%d bytes of %d, %v; status %d; adopted: %v", len(got), len(b), readErr, status, adopted)
 		}

@@ -152,21 +152,28 @@ func (s *Store) findRemnantFiles(ctx context.Context, contents []storage.CID) ([
 // blob's copies in which the range's first chunk passes its checksum, and has loaded that chunk when it returns.
 func (s *Store) OpenRemnant(ctx context.Context, cid storage.CID, offset, length int64) (*Reader, error) {
 	r, err := loadFirstChunk(s.Open(ctx, cid, offset, length))
-	if err == nil || storage.KindOf(err) == storage.KindRange || !s.lay.mayBeOnDrive(cid) {
+	if err == nil || storage.KindOf(err) == storage.KindRange {
 		return r, err
 	}
-	places := slices.Concat([]*drive.Drive{nil}, s.drives.activeDrivesMatching(anySlot), s.drives.spareDrives())
+	var places []*drive.Drive
+	if s.lay.mayBeOnDrive(cid) {
+		places = slices.Concat([]*drive.Drive{nil}, s.drives.activeDrivesMatching(anySlot), s.drives.spareDrives())
+	}
 	for _, d := range places {
 		if r, err := s.openSuspect(ctx, d, cid, offset, length); err == nil {
 			return r, nil
 		}
 	}
 	if old, done := s.acquireReplacedStore(); old != nil {
-		if r, err := old.openSuspect(ctx, nil, cid, offset, length); err == nil {
+		r, oldErr := old.openSuspect(ctx, nil, cid, offset, length)
+		if oldErr == nil {
 			r.done = done
 			return r, nil
 		}
 		done()
+		if !ProvesNoGoodCopy(oldErr) {
+			err = oldErr
+		}
 	}
 	return nil, errors.Join(err, ctx.Err())
 }
