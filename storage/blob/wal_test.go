@@ -1,8 +1,10 @@
 package blob
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -11,25 +13,29 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"ringbin/storage/durable"
 	"ringbin/storage/pebbledb"
 )
 
-func deleteWALs(t *testing.T, fs vfs.FS, dir string) (deleted int) {
+func listWALs(t *testing.T, fs vfs.FS, dir string) (paths []string) {
 	t.Helper()
-	dir = fs.PathJoin(dir, storeDBDir)
 	names, err := fs.List(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	must(t, err)
 	for _, name := range names {
 		if strings.HasSuffix(name, ".log") {
-			if err := fs.Remove(fs.PathJoin(dir, name)); err != nil {
-				t.Fatal(err)
-			}
-			deleted++
+			paths = append(paths, fs.PathJoin(dir, name))
 		}
 	}
-	return deleted
+	return paths
+}
+
+func deleteWALs(t *testing.T, fs vfs.FS, dir string) (deleted int) {
+	t.Helper()
+	paths := listWALs(t, fs, fs.PathJoin(dir, storeDBDir))
+	for _, path := range paths {
+		must(t, fs.Remove(path))
+	}
+	return len(paths)
 }
 
 func openAt(t *testing.T, fs vfs.FS, dir string) *Store {
@@ -74,7 +80,7 @@ func TestDeletedWALIsSavedBeforeAPowerCut(t *testing.T) {
 	put(t, s, unnoticed, Mark{Generation: 1})
 
 	s.CheckWAL()
-	if s.isWALDeleted() {
+	if s.wal.files.IsAnyDeleted() {
 		t.Fatal("the store still writes to a deleted WAL")
 	}
 	waitFor(t, "the flush", func() bool { return pebbledb.Unwrap(s.db).Metrics().MemTable.Count == 1 })
@@ -122,4 +128,40 @@ func TestMovedStoreClosesWithoutLoss(t *testing.T) {
 	s = openAt(t, vfs.Default, to)
 	mustHold(t, s, b)
 	mustClose(t, s)
+}
+
+// TestDeletedOlderWALIsSaved: Pebble starts with small memtables, and flushes them only when several have filled.
+func TestDeletedOlderWALIsSaved(t *testing.T) {
+	t.Parallel()
+	fs, dir := vfs.NewCrashableMem(), testDir+"/"+storeDBDir
+	o := testOptions(fs)
+	o.MemTableBytes = 4 << 20
+	s := openTest(t, o)
+	first := slices.Max(listWALs(t, fs, dir))
+
+	var contents [][]byte
+	for slices.Max(listWALs(t, fs, dir)) == first {
+		contents = append(contents, content(uint64(len(contents)), 390))
+		put(t, s, contents[len(contents)-1], Mark{Generation: 1})
+	}
+	must(t, errors.Join(fs.Remove(first), durable.SyncDir(fs, dir)))
+
+	s.CheckWAL()
+	waitFor(t, "the flush", func() bool { return pebbledb.Unwrap(s.db).Metrics().MemTable.Count == 1 })
+	restarted := openTest(t, testOptions(fs.CrashClone(vfs.CrashCloneCfg{})))
+	for _, b := range contents {
+		mustHold(t, restarted, b)
+	}
+}
+
+func TestRetiredWALsAreNotMissed(t *testing.T) {
+	t.Parallel()
+	s := openTest(t, testOptions(vfs.NewMem()))
+	for i := range 2 * memTablesMax {
+		put(t, s, content(uint64(i), 300), Mark{Generation: 1})
+		must(t, s.db.Flush())
+		if s.wal.files.IsAnyDeleted() {
+			t.Fatalf("a WAL counts as deleted after %d flushes", i+1)
+		}
+	}
 }
