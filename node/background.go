@@ -39,6 +39,7 @@ func (n *Node) startBackgroundLoops() {
 
 func (n *Node) checkHealth(ctx context.Context) {
 	n.store.CheckWAL()
+	n.fsm.CheckWAL()
 	n.monitor.CheckHealth(ctx)
 }
 

@@ -273,6 +273,9 @@ func (f *FSM) Sync() (uint64, error) {
 	return index, wrapInternalError("Sync", f.db.Sync())
 }
 
+// CheckWAL is [table.DB.CheckWAL].
+func (f *FSM) CheckWAL() { f.db.CheckWAL() }
+
 // Close flushes and closes the database.
 func (f *FSM) Close() error { return wrapInternalError("Close", f.db.Close()) }
 

@@ -83,9 +83,10 @@ type DB struct {
 	// The lock `life` keeps db open. Users of db hold it for reading; Restore and Close hold it for writing.
 	life sync.RWMutex
 	db   pebbledb.DB
-	name string      // name of the database's folder in dir
-	gaps *gapCache   // of db
-	used *usedTables // of db
+	name string             // name of the database's folder in dir
+	gaps *gapCache          // of db
+	used *usedTables        // of db
+	wals *pebbledb.WALWatch // of db
 
 	snapshots openSnapshots
 
@@ -149,6 +150,9 @@ func (d *DB) openDB(name string, loading bool) (pebbledb.DB, error) {
 	path := d.opts.FS.PathJoin(d.dir, name)
 	if err := manifest.Check(d.opts.FS, path); err != nil {
 		return nil, fmt.Errorf("open %s: %w", path, err)
+	}
+	if !loading {
+		d.wals = pebbledb.WatchWALs(path, o, d.opts.Logger)
 	}
 	db, err := quickopen.Open(path, o)
 	if err != nil {
@@ -306,6 +310,13 @@ func (d *DB) Flush() error {
 func (d *DB) Sync() error {
 	defer d.HoldOpen()()
 	return pebbledb.Unwrap(d.db).LogData(nil, pebble.Sync)
+}
+
+// CheckWAL begins a flush if a write-ahead log was deleted. After a crash, Pebble would otherwise replay the newer ones
+// alone, and the state would claim entries that it lacks.
+func (d *DB) CheckWAL() {
+	defer d.HoldOpen()()
+	d.wals.FlushIfDeleted(d.db)
 }
 
 // Close flushes and closes the database.
