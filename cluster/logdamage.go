@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/hashicorp/raft"
@@ -70,7 +71,21 @@ func requireDatabase(o LogOptions) error {
 	if errors.Is(err, fs.ErrNotExist) || isEmptyFile {
 		return damageIn(o.databasePath(), errNoDatabase)
 	}
+	if o.Kind == LogPebble {
+		return requireWAL(o)
+	}
 	return nil
+}
+
+var errNoWAL = errors.New("its *.log files, which hold the newest entries and votes, were deleted")
+
+// requireWAL keeps Pebble from opening a log that has lost its newest writes. A database always has a write-ahead log.
+func requireWAL(o LogOptions) error {
+	names, err := o.FS.List(o.databasePath())
+	if err == nil && !slices.ContainsFunc(names, pebbledb.IsWAL) {
+		return damageIn(o.databasePath(), errNoWAL)
+	}
+	return nil // opening the database reports any other fault
 }
 
 // verify reads the database, and returns the size of the entries that follow the newest snapshot.

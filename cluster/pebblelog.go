@@ -44,6 +44,7 @@ var errNotFound = errors.New("not found")
 type pebbleLog struct {
 	db   *pebble.DB
 	sync *pebble.WriteOptions
+	wals *pebbledb.WALWatch
 	// writeLock is held during each write. Raft writes from two goroutines only, so sharing a sync
 	// between writes would gain nothing. The lock is a channel, because the virtual clock of tests
 	// stands still while a goroutine waits for a mutex.
@@ -83,11 +84,12 @@ func openPebbleLogAt(path string, l LogOptions, readOnly bool) (*pebbleLog, erro
 		}
 	}
 	o.ReadOnly = readOnly
+	wals := pebbledb.WatchWALs(path, o, l.Logger)
 	db, err := pebbledb.Open(fs, path, o)
 	if err != nil {
 		return nil, fmt.Errorf("open raft log: %w", blameIfCorrupt(path, err))
 	}
-	p := &pebbleLog{db: db, sync: pebble.Sync, writeLock: make(chan struct{}, 1)}
+	p := &pebbleLog{db: db, sync: pebble.Sync, wals: wals, writeLock: make(chan struct{}, 1)}
 	if err := p.checkVersion(); err != nil {
 		return nil, errors.Join(blameIfCorrupt(path, err), db.Close())
 	}
@@ -107,8 +109,10 @@ func (p *pebbleLog) checkVersion() error {
 	return nil
 }
 
+// lock precedes each write, which must not go to a deleted write-ahead log.
 func (p *pebbleLog) lock() (unlock func()) {
 	p.writeLock <- struct{}{}
+	p.wals.FlushIfDeleted(pebbledb.Wrap(p.db))
 	return func() { <-p.writeLock }
 }
 
