@@ -1,8 +1,10 @@
 package replica
 
 import (
+	"bytes"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 
@@ -75,4 +77,53 @@ func (c *testCluster) reconcileAndExpect(removed bool, when string) {
 	if c.r.IsRebuilding() == removed || reported == removed {
 		c.t.Fatalf("%s: rebuilding %t, blocked by %+v", when, c.r.IsRebuilding(), by)
 	}
+}
+
+// TestMissingTableLosesOnlyItsContent: a single node lacks a table whose key range covers the blobs of an older one.
+func TestMissingTableLosesOnlyItsContent(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(t, 1)
+		intact := []storage.CID{c.keep(content(1, 500), "n1"), c.keep(content(2, 30_000), "n1"), c.keep(content(3, 300_000), "n1")}
+		deleted := c.keep(content(4, 600), "n1")
+		c.setUnused(deleted)
+		c.reopen("n1")
+		lost := []storage.CID{c.keep(content(5, 100), "n1"), c.keep(content(6, 400_000), "n1")}
+		c.replaceWithoutTableOf(content(5, 100))
+
+		c.self.store.SetFull(true)
+		if st := c.reconcileAfterKeep(false, "on a full disk"); st.Lost != 2 || st.Missing != 3 {
+			t.Errorf("on a full disk: %+v", st)
+		}
+		if found, err := c.r.FindLost(t.Context(), intact); err != nil || len(found) > 0 {
+			t.Errorf("%d intact contents count as lost: %v", len(found), err)
+		}
+
+		c.self.store.SetFull(false)
+		if c.reconcileAfterKeep(false, "while content is lost"); !slices.Equal(c.r.LostBlobs(), lost) {
+			t.Errorf("%d contents are lost", len(c.r.LostBlobs()))
+		}
+		c.alive = intact
+		c.reconcileAfterKeep(true, "after the lost content was deleted")
+		for _, cid := range append(intact, deleted) {
+			c.mustHold(cid, "n1")
+		}
+	})
+}
+
+// replaceWithoutTableOf restarts this node's store as a single node does after the table with some content was deleted.
+func (c *testCluster) replaceWithoutTableOf(b []byte) {
+	c.t.Helper()
+	fs := c.self.fs
+	closeErr := c.self.store.Close()
+	names, err := fs.List("blobs/db")
+	for _, name := range names {
+		if path := "blobs/db/" + name; strings.HasSuffix(name, ".sst") && bytes.Contains(readFile(c.t, fs, path), b) {
+			err = errors.Join(err, fs.Remove(path))
+		}
+	}
+	if err := errors.Join(closeErr, err, blob.ReplaceDatabase(fs, "blobs")); err != nil {
+		c.t.Fatal(err)
+	}
+	c.openStore(c.self)
 }
