@@ -62,6 +62,7 @@ func undoWithReplacedDatabase(t *testing.T, awaitRemoval bool) {
 	c.Restart(0)
 	c.WaitReady()
 	wait.For(t, repairWait, "the end of the old database", func() bool {
+		c.Account(1) // RebuildKeep counts running time, which advances only with the log
 		_, err := os.Stat(filepath.Join(c.DataDir(0), datadir.Blobs, "db"))
 		return !awaitRemoval || errors.Is(err, os.ErrNotExist)
 	})
