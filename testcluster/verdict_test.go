@@ -94,6 +94,12 @@ func TestSimVerdict(t *testing.T) {
 			w.send("", update, secret)
 		}
 	}
+	beginResumable := func(w *watchedClient) (path string) {
+		w.header = map[string]string{"Tus-Resumable": "1.0.0", "Upload-Length": "100", "X-Retention-Days": "30"}
+		path = "/api/uploads/" + w.create("POST /api/uploads", "")
+		w.header = map[string]string{"Tus-Resumable": "1.0.0", "Upload-Offset": "0", "Content-Type": "application/offset+octet-stream"}
+		return path
+	}
 
 	cases := map[string]struct {
 		run  func(w *watchedClient)
@@ -102,9 +108,9 @@ func TestSimVerdict(t *testing.T) {
 		"paste twice":  {twice(Paste69, "POST /p", text), `^paste \w+ exists, but[^\n]*$`},
 		"file twice":   {twice(Paste69, "PUT /notes.txt", "text"), `^paste \w+ exists, but[^\n]*$`},
 		"link twice":   {twice(Paste69, "POST /u", `{"url":"https://example.com"}`), `^link \w+ exists, but[^\n]*$`},
-		"secret twice": {twice(PasteWizard, newNote, secret), `^note \w+ exists, but[^\n]*$`},
+		"secret twice": {twice(PasteWizard, newNote, secret), `^PasteWizard paste \w+ exists, but[^\n]*$`},
 		"bin twice":    {twice(JSONBin, "POST /v3/b", text), `^bin \w+ exists, but[^\n]*$`},
-		"upload twice": {twice(HashBin, upload, content), `^$`},
+		"upload twice": {twice(HashBin, upload, content), `^upload_payment for \S+ charged 1 times \(1 cents\), acknowledged 0 times \(0 cents\)$`},
 		"anonymous paste twice": {func(w *watchedClient) {
 			w.key = ""
 			w.send(chaos.ResponseCut, "POST /p", text)
@@ -122,12 +128,37 @@ func TestSimVerdict(t *testing.T) {
 			twice(HashBin, "POST "+contentPath+"/extend", `{"days":30}`)(w)
 		}, `^$`},
 		"resumed upload": {func(w *watchedClient) {
-			w.header = map[string]string{"Tus-Resumable": "1.0.0", "Upload-Length": "100", "X-Retention-Days": "30"}
-			path := "/api/uploads/" + w.create("POST /api/uploads", "")
-			w.header = map[string]string{"Tus-Resumable": "1.0.0", "Upload-Offset": "0", "Content-Type": "application/offset+octet-stream"}
+			path := beginResumable(w)
 			w.send(chaos.ResponseLost, "PATCH "+path, content)
 			w.send("", "HEAD "+path, "")
 		}, `^$`},
+		"abandoned upload": {func(w *watchedClient) {
+			path := beginResumable(w)
+			w.send("", "PATCH "+path, content[:10])
+			w.send("", "HEAD "+path, "")
+		}, `^the client gave up the resumable upload /api/uploads/[^\n]*$`},
+		"canceled upload": {func(w *watchedClient) {
+			path := beginResumable(w)
+			w.send(chaos.RequestRefused, "PATCH "+path, content)
+			w.send("", "DELETE "+path, "")
+		}, `^$`},
+		"no retry of a delete": {func(w *watchedClient) {
+			w.send("", upload, content)
+			w.header["Idempotency-Key"] = "1"
+			w.send(chaos.RequestRefused, "DELETE "+contentPath, "")
+		}, `^the client gave up DELETE /api/content/\S+ with the Idempotency-Key "1"[^\n]*$`},
+		"retried delete": {func(w *watchedClient) {
+			w.send("", upload, content)
+			w.header["Idempotency-Key"] = "1"
+			w.send(chaos.ResponseLost, "DELETE "+contentPath, "")
+			w.send("", "DELETE "+contentPath, "")
+		}, `^$`},
+		"no retry of an edit": {func(w *watchedClient) {
+			w.use(PasteWizard)
+			edit := `{"hash":"` + w.create(newNote, text) + `","content":"new"}`
+			w.header["Idempotency-Key"] = "1"
+			w.send(chaos.RequestRefused, "POST /api/v1/paste_edit.php", edit)
+		}, `^the client gave up POST /api/v1/paste_edit.php with the Idempotency-Key "1"[^\n]*$`},
 		"no retry": {func(w *watchedClient) {
 			w.header["Idempotency-Key"] = "1"
 			w.send(chaos.RequestRefused, upload, content)
@@ -155,7 +186,7 @@ func TestSimVerdict(t *testing.T) {
 			vanish("POST /api/v1/paste_delete.php", `{"hash":"`+w.create(newNote, text)+`"}`)
 			w.use(JSONBin)
 			vanish("DELETE /v3/b/"+w.create("POST /v3/b", text), "")
-		}, `^content .* does not exist\npaste .* does not exist\nnote .* does not exist\nbin .* does not exist$`},
+		}, `^content .* does not exist\npaste .* does not exist\nPasteWizard paste .* does not exist\nbin .* does not exist$`},
 	}
 
 	Simulate(t, 1, func(t *testing.T) { //nolint:thelper // the body of a test

@@ -26,6 +26,8 @@ type Journal struct {
 // write is a request with all its retries. Without an Idempotency-Key, each attempt is a write of its own.
 type write struct {
 	request, key string
+	resumes      bool   // it is a resumable upload, and request is its path
+	isBegun      bool   // the client has shown that it needs a result: it has sent a key, or bytes of a resumable upload
 	decided      bool   // the client has received a final response
 	acknowledged effect // of the last successful response that it has received
 }
@@ -40,10 +42,10 @@ func NewJournal() *Journal {
 func (j *Journal) watch(r *http.Request, node http.Handler, passes bool) (*http.Request, http.Handler) {
 	request := describe(r)
 	if removal.MatchString(request) {
-		return j.recordRemoval(r), node
+		r = j.recordRemoval(r)
 	}
-	rt, isWrite := findRoute(request)
-	if !isWrite {
+	rt, isListed := findRoute(request)
+	if !isListed && !isRetriable(r) {
 		return r, node
 	}
 
@@ -59,7 +61,7 @@ func (j *Journal) watch(r *http.Request, node http.Handler, passes bool) (*http.
 			result = rt.parseEffect(w.Header(), body)
 		}
 		isCanceled := r.Context().Err() != nil
-		j.recordResponse(attempted, result, passes && !isCanceled && IsFinal(status, body))
+		j.recordResponse(attempted, result, passes && !isCanceled && rt.isDecidedBy(status, body, result))
 		if isCanceled {
 			panic(http.ErrAbortHandler) // the connection may still be open, and must not deliver what counts as lost
 		}
@@ -71,14 +73,16 @@ func (j *Journal) watch(r *http.Request, node http.Handler, passes bool) (*http.
 
 func (j *Journal) recordAttempt(rt route, r *http.Request) *write {
 	w := &write{request: describe(r), key: r.Header.Get("Idempotency-Key")}
+	w.isBegun = w.key != ""
 	if rt.resumes {
-		w = &write{request: r.URL.Path}
+		w = &write{request: r.URL.Path, resumes: true, isBegun: !isRead(r)}
 	}
 	id := [2]string{w.request, w.key}
 
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if earlier := j.byKey[id]; earlier != nil {
+		earlier.isBegun = earlier.isBegun || w.isBegun
 		return earlier
 	}
 	j.writes = append(j.writes, w)

@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"path"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -98,8 +99,11 @@ func (c *check) findLost(ctx context.Context) ([]string, error) {
 // describeLoss returns "" unless a write is lost.
 func (c *check) describeLoss(ctx context.Context, w write) (string, error) {
 	created, paid := w.acknowledged.created, w.acknowledged.paid
+	isGivenUp := w.isBegun && !w.decided
 	switch {
-	case !w.decided && w.key != "":
+	case isGivenUp && w.resumes && !c.removed[path.Base(w.request)]:
+		return "the client gave up the resumable upload " + w.request + " before a final response, and did not delete it", nil
+	case isGivenUp && !w.resumes:
 		return fmt.Sprintf("the client gave up %s with the Idempotency-Key %q before a final response", w.request, w.key), nil
 	case created != item{} && !c.removed[created.id]:
 		return describeFailedRead(created.String(), c.readItem(ctx, created))
@@ -194,7 +198,7 @@ func (c *check) findWrongCharges() []string {
 	for _, w := range c.writes {
 		paid := w.acknowledged.paid
 		acknowledged = append(acknowledged, paid)
-		if paid.Type == UploadPayment && paid.Cents == 0 { // it was resumable, or an attempt without a response has paid
+		if w.resumes && paid != (Charge{}) { // its cost is not known
 			unknown = append(unknown, paid)
 		}
 	}

@@ -22,7 +22,7 @@ type route struct {
 	resumes bool   // all requests for one path belong to one resumable upload
 }
 
-// routes are the writes that the journal records.
+// routes are the writes whose effect the journal records.
 var routes = []route{
 	{request: regexp.MustCompile(`^POST /api/content$`), pays: UploadPayment},
 	{request: regexp.MustCompile(`^POST /api/content/[^/]+/extend$`), pays: Extension},
@@ -49,13 +49,35 @@ func findRoute(request string) (route, bool) {
 	return route{}, false
 }
 
+func isRead(r *http.Request) bool {
+	return r.Method == http.MethodGet || r.Method == http.MethodHead || r.Method == http.MethodOptions
+}
+
+// isRetriable reports whether a request is a write that its client can repeat until it has a result.
+func isRetriable(r *http.Request) bool { return !isRead(r) && r.Header.Get("Idempotency-Key") != "" }
+
+// isDecidedBy reports whether a client that has received a response need not continue. A resumable upload continues after
+// a successful piece, and after a 409 for a wrong offset.
+func (rt route) isDecidedBy(status int, body []byte, result effect) bool {
+	if !rt.resumes {
+		return IsFinal(status, body)
+	}
+	isRefused := status >= http.StatusBadRequest && status != http.StatusConflict && IsFinal(status, body)
+	return isRefused || result != effect{}
+}
+
 // item identifies a paste, link, note or bin.
 type item struct {
 	kind transfer.Kind
 	id   string
 }
 
-func (it item) String() string { return string(it.kind) + " " + it.id }
+func (it item) String() string {
+	if it.kind == transfer.Note {
+		return "PasteWizard paste " + it.id
+	}
+	return string(it.kind) + " " + it.id
+}
 
 // effect is what a successful response reports. Its route determines which field is set.
 type effect struct {
