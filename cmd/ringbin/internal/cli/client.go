@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"net/http"
+	"net/http/httptrace"
 	"slices"
 	"strings"
 	"sync"
@@ -177,7 +178,7 @@ func (o *ClientOptions) ClientWithKey(urls []string, key string) (*client.Client
 	if !IsFlagTrue(o.Cmd, "quiet") {
 		c.Waiting = func(last error, left time.Duration) {
 			o.once.Do(func() {
-				p.PrintAbove(func() { printRetryReason(o.Cmd.ErrOrStderr(), urls, link.hasResponded.Load(), last, left) })
+				p.PrintAbove(func() { printRetryReason(o.Cmd.ErrOrStderr(), urls, link.hasConnected.Load(), last, left) })
 			})
 		}
 	}
@@ -212,28 +213,25 @@ func transportFor(ctx context.Context, own http.RoundTripper) http.RoundTripper 
 	return own
 }
 
-// notingTransport remembers whether any request has received a response.
+// notingTransport remembers whether any request has got a connection.
 type notingTransport struct {
 	next         http.RoundTripper
-	hasResponded atomic.Bool
+	hasConnected atomic.Bool
 }
 
 // RoundTrip implements http.RoundTripper.
 func (t *notingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	resp, err := t.next.RoundTrip(r)
-	if err == nil {
-		t.hasResponded.Store(true)
-	}
-	return resp, err
+	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { t.hasConnected.Store(true) }}
+	return t.next.RoundTrip(r.WithContext(httptrace.WithClientTrace(r.Context(), trace)))
 }
 
 // printRetryReason prints why a command keeps retrying, and what the user can do.
-func printRetryReason(w io.Writer, urls []string, hasResponded bool, last error, left time.Duration) {
+func printRetryReason(w io.Writer, urls []string, hasConnected bool, last error, left time.Duration) {
 	if e, ok := errors.AsType[*client.Error](last); ok {
 		PrintErrorLine(w, fmt.Errorf("%s responded: %w. Trying for another %s", e.Node, e, quantity.FormatDuration(left)))
 		return
 	}
-	if hasResponded {
+	if hasConnected {
 		_, _ = fmt.Fprintf(w, "ringbin: the connection to %s was interrupted (%s). Trying for another %s\n",
 			strings.Join(urls, ", "), RootCauseMessage(last), quantity.FormatDuration(left))
 		return

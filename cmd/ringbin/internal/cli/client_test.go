@@ -17,7 +17,7 @@ func TestTellWaiting(t *testing.T) {
 	busy := client.ReadError(&http.Response{StatusCode: http.StatusServiceUnavailable, Body: io.NopCloser(strings.NewReader(`{"error":"No leader","code":"no_leader"}`))})
 	busy.Node = "http://b"
 	for _, c := range []struct {
-		hasResponded bool
+		hasConnected bool
 		last         error
 		want         string
 	}{
@@ -26,7 +26,7 @@ func TestTellWaiting(t *testing.T) {
 		{false, errors.New("refused"), `ringbin: no node is reachable at http://a, http://b (refused). Trying for another 58s. Start a node with "ringbin serve --data-dir DIR", or give the address of a running one with --url` + "\n"},
 	} {
 		var out strings.Builder
-		if printRetryReason(&out, []string{"http://a", "http://b"}, c.hasResponded, c.last, 58*time.Second); out.String() != c.want {
+		if printRetryReason(&out, []string{"http://a", "http://b"}, c.hasConnected, c.last, 58*time.Second); out.String() != c.want {
 			t.Errorf("got %q, want %q", out.String(), c.want)
 		}
 	}

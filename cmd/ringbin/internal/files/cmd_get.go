@@ -38,7 +38,7 @@ func GetCommand() *cobra.Command {
 A URL is fetched from the host that it names, and from the other nodes if that host is
 in --url. A download that breaks off or stalls continues on the next node, until it has
 made no progress for --timeout. Files and Paste69 pastes are verified against their
-CIDs, and -o never leaves a corrupt or incomplete file behind. An encrypted
+CIDs, and the file of -o appears only when it is complete and correct. An encrypted
 paste is decrypted with the key after the # in its URL; content that does not decrypt is
 an error. On a terminal, control characters are shown as escapes; a pipe or a file gets
 the exact bytes.
