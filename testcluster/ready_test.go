@@ -137,6 +137,30 @@ func TestSimReadyWithFullDisks(t *testing.T) {
 	})
 }
 
+// TestSimTwoFullNodesOfFour checks that health reports rejected uploads although a write quorum of nodes has room.
+func TestSimTwoFullNodesOfFour(t *testing.T) {
+	testenv.Long(t)
+	testcluster.Simulate(t, 1, func(t *testing.T) {
+		t.Helper()
+		c := testcluster.Start(t, 4, testcluster.Options{})
+		c.WaitConverged()
+		leader := c.WaitLeader()
+		hasNoRoom := func(want bool) func([]string, health.Health) bool {
+			return func(codes []string, _ health.Health) bool {
+				return slices.Contains(codes, "disk_low") && slices.Contains(codes, "no_room") == want
+			}
+		}
+
+		c.Sim().FullDisk((leader+1)%4, true)
+		untilHealth(t, c, leader, "one full disk", hasNoRoom(false))
+		c.Sim().FullDisk((leader+2)%4, true)
+		untilHealth(t, c, leader, "two full disks", hasNoRoom(true))
+		c.Sim().FullDisk((leader+2)%4, false)
+		untilHealth(t, c, leader, "one full disk again", hasNoRoom(false))
+		c.Sim().FullDisk((leader+1)%4, false)
+	})
+}
+
 // TestSimReadyUnderLoad checks that a node that is always a few entries behind stays
 // ready.
 func TestSimReadyUnderLoad(t *testing.T) {

@@ -123,7 +123,7 @@ var clusterAdvice = []reasonInfo{
 	},
 	{
 		code: CodeNoRoom, severity: SeverityOutage,
-		meaning: "So many disks have fallen below their minimum free space that uploads could not reach a write quorum. Uploads can succeed again above the minimum, but this reason stays until the data directories have 10% more, because their free space varies. On a node with drives, uploads of some sizes may still succeed, because small and large content is stored on different volumes. Each node still serves reads that are sent to it directly.",
+		meaning: "So many disks have fallen below their minimum free space that uploads could not reach a write quorum. In a larger cluster, those that do not need the named members still succeed. Uploads can succeed again above the minimum, but this reason stays until the data directories have 10% more, because their free space varies. On a node with drives, uploads of some sizes may still succeed, because small and large content is stored on different volumes. Each node still serves reads that are sent to it directly.",
 		do:      adviceFreeSpace,
 	},
 	{

@@ -122,23 +122,27 @@ func (mon *Monitor) updateReadiness(statuses map[storage.NodeID]peer.Status) {
 	}
 
 	mon.skew.Store(skew.Milliseconds())
-	cur, _ := mon.view.FSM.Ring()
-	if cur == nil {
-		return
+
+	cur, next := mon.view.FSM.Ring()
+	mon.noFreeSpace.Store(mon.lacksRoom(cur, statuses) || mon.lacksRoom(next, statuses))
+}
+
+// lacksRoom reports whether so many owners of any partition are full that its uploads fail. The ring may be nil.
+func (mon *Monitor) lacksRoom(ring *storage.Ring, statuses map[storage.NodeID]peer.Status) bool {
+	if ring == nil {
+		return false
 	}
 
-	able := 0
-	for _, m := range cur.Nodes {
+	hasRoom := map[storage.NodeID]bool{}
+	for _, m := range ring.Nodes {
 		st, known := statuses[m.ID]
 		floor := st.FloorBytes
 		if mon.noFreeSpace.Load() {
 			floor = health.FloorAfterFull(floor)
 		}
-		if cur.CountPartitions(m.ID) > 0 && (!known || health.HasSpaceForContent(st, floor)) {
-			able++
-		}
+		hasRoom[m.ID] = !known || health.HasSpaceForContent(st, floor)
 	}
-	mon.noFreeSpace.Store(able < cur.W)
+	return health.LacksOwners(ring, hasRoom, storage.QuorumFor)
 }
 
 // updateOwnerAvailability records whether every partition has enough responding owners for downloads and for uploads.
