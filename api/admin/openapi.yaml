@@ -3815,7 +3815,7 @@ components:
       required: [usable_bytes, free_bytes, limited_by]
       additionalProperties: false
       properties:
-        usable_bytes: {type: integer, format: int64, minimum: 0, description: "Stored content plus free_bytes"}
+        usable_bytes: {type: integer, format: int64, minimum: 0, description: "Content that fits when each member stores its share"}
         free_bytes: {type: integer, format: int64, minimum: 0}
         limited_by: {type: string, description: "Name of the member that reaches its minimum free space first"}
         data_dir_first: {type: boolean, description: "Present if that member has drives, but its data directory fills before them"}

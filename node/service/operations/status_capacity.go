@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -13,7 +14,7 @@ import (
 // CapacityStatus is how much content fits into the cluster with all its replicas or shards. Sizes count each
 // content once.
 type CapacityStatus struct {
-	UsableBytes int64  `json:"usable_bytes"` // stored content plus FreeBytes
+	UsableBytes int64  `json:"usable_bytes"` // content that fits when each member stores its share
 	FreeBytes   int64  `json:"free_bytes"`   // content that can be added before LimitedBy reaches its minimum free space
 	LimitedBy   string `json:"limited_by"`   // name of the member that fills up first
 	// DataDirFirst is set if that member has drives, but its data directory fills up before them.
@@ -31,7 +32,7 @@ type ZoneStatus struct {
 // usableCapacity returns the capacity of the members, or nil if one that stores content does not report its free
 // space. It assumes that future content is coded in the same proportion as the present one.
 func usableCapacity(members []MemberStatus, coding health.Coding, movesMedium bool) *CapacityStatus {
-	var least *CapacityStatus
+	var capacities []CapacityStatus // what each member alone would allow
 	replicated := estimateReplicatedBytes(members)
 	for _, m := range members {
 		// The member's load, in partitions of whole replicas. Hashes are uniform, so all partitions are equally large.
@@ -50,12 +51,20 @@ func usableCapacity(members []MemberStatus, coding health.Coding, movesMedium bo
 
 		scale := func(bytes int64) int64 { return int64(float64(bytes) * storage.Partitions / load) }
 		room, dataDirFirst := roomForContent(st, movesMedium)
-		usable := scale(max(st.BlobBytes+room, 0))
-		if least == nil || usable < least.UsableBytes {
-			least = &CapacityStatus{UsableBytes: usable, FreeBytes: scale(max(room, 0)), LimitedBy: m.Name, DataDirFirst: dataDirFirst}
-		}
+		capacities = append(capacities, CapacityStatus{
+			UsableBytes: scale(max(st.BlobBytes+room, 0)), FreeBytes: scale(max(room, 0)), LimitedBy: m.Name, DataDirFirst: dataDirFirst,
+		})
 	}
-	return least
+	if len(capacities) == 0 {
+		return nil
+	}
+
+	// The smallest member is not the fullest if another one holds more than its share, as during a rebalance.
+	byUsable := func(a, b CapacityStatus) int { return cmp.Compare(a.UsableBytes, b.UsableBytes) }
+	byFree := func(a, b CapacityStatus) int { return cmp.Or(cmp.Compare(a.FreeBytes, b.FreeBytes), byUsable(a, b)) }
+	fullest := slices.MinFunc(capacities, byFree)
+	fullest.UsableBytes = slices.MinFunc(capacities, byUsable).UsableBytes
+	return &fullest
 }
 
 // Figures for the estimate of a data directory's growth on a node with drives.

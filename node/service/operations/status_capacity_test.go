@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"ringbin/cluster/peer"
+	"ringbin/node/health"
 	"ringbin/storage"
 )
 
@@ -32,5 +33,19 @@ func TestRoomForContent(t *testing.T) {
 		if room, first := roomForContent(c.st, c.movesMedium); room != c.want || first != c.dataDirFirst {
 			t.Errorf("%s: %d GiB, data directory first: %t", name, room/gib, first)
 		}
+	}
+}
+
+func TestCapacityNamesTheFullestMember(t *testing.T) {
+	t.Parallel()
+	members := []MemberStatus{{ID: "a", Name: "small", Partitions: storage.Partitions}, {ID: "b", Name: "full", Partitions: storage.Partitions}}
+	coding := health.Coding{Statuses: map[storage.NodeID]peer.Status{
+		"a": {TotalBytes: 1000, FloorBytes: 100, FreeBytes: 400, BlobBytes: 500},
+		"b": {TotalBytes: 1000, FloorBytes: 100, FreeBytes: 90, BlobBytes: 900},
+	}}
+
+	want := CapacityStatus{UsableBytes: 800, FreeBytes: 0, LimitedBy: "full"}
+	if got := usableCapacity(members, coding, false); *got != want {
+		t.Errorf("got %+v, want %+v", *got, want)
 	}
 }
