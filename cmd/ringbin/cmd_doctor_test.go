@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -35,7 +36,7 @@ func TestDoctorReady(t *testing.T) {
 func TestDoctorUsesFreeFloorOfNode(t *testing.T) {
 	t.Parallel()
 	data, config := t.TempDir(), filepath.Join(t.TempDir(), "ringbin.toml")
-	admin := "--admin-url=" + olderNode(t, meta.LevelNewest, "", "", "")
+	admin := "--admin-url=" + olderNode(t, meta.LevelNewest, meta.LevelNewest, "", "", "")
 	for _, c := range []struct {
 		floor, flag string
 		isLow       bool
@@ -64,14 +65,14 @@ func TestDoctorUsesFreeFloorOfNode(t *testing.T) {
 }
 
 // olderNode is the admin port of a node whose release supports the cluster level `level`.
-func olderNode(t *testing.T, level meta.Level, token, reasons, settings string) string {
+func olderNode(t *testing.T, level, clusterLevel meta.Level, token, reasons, settings string) string {
 	t.Helper()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case r.URL.Path == "/healthz":
 			fmt.Fprintf(w, `{"status":"ok","ready":true,"reasons":[%s]}`, reasons)
 		case r.URL.Path == "/metrics":
-			fmt.Fprintf(w, "# TYPE ringbin_known_level gauge\nringbin_cluster_level 4\nringbin_known_level %d\n", level)
+			fmt.Fprintf(w, "# TYPE ringbin_known_level gauge\nringbin_cluster_level %d\nringbin_known_level %d\n", clusterLevel, level)
 		case level == meta.LevelNewest:
 			t.Errorf("an upgraded node is asked for %s", r.URL.Path)
 		case r.Header.Get("Authorization") != "Bearer "+token:
@@ -96,6 +97,7 @@ func TestDoctorBeforeUpgrade(t *testing.T) {
 	for _, c := range []struct {
 		name              string
 		level             meta.Level
+		clusterLevel      meta.Level // 0: the node's level
 		secret            string
 		reasons, settings string
 		want              string // the codes of the findings
@@ -104,6 +106,7 @@ func TestDoctorBeforeUpgrade(t *testing.T) {
 		{name: "defaults", level: meta.LevelFloor, secret: secret, settings: usual},
 		{name: "no secret", level: meta.LevelFloor, settings: usual, want: "upgrade_unchecked"},
 		{name: "wrong secret", level: meta.LevelFloor, secret: other, settings: usual, want: "upgrade_unchecked"},
+		{name: "older member", level: meta.LevelFloor, clusterLevel: meta.LevelFloor - 2, secret: secret, settings: usual, want: "upgrade_needs_stop"},
 		{name: "below the floor", level: meta.LevelFloor - 1, secret: secret, settings: usual, want: "upgrade_needs_stop"},
 		{name: "old settings", level: meta.LevelFloor, secret: secret, settings: ofFirstRelease, want: "upgrade_keys_mode upgrade_undo upgrade_quotas"},
 		{name: "logged links", level: meta.LevelFloor, secret: secret, settings: strings.Replace(usual, "closed", "log", 1), want: "upgrade_keys_mode"},
@@ -115,7 +118,7 @@ func TestDoctorBeforeUpgrade(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			at := olderNode(t, c.level, token, c.reasons, c.settings)
+			at := olderNode(t, c.level, cmp.Or(c.clusterLevel, c.level), token, c.reasons, c.settings)
 			code, out, problems := failing("doctor", "--output=json", "--admin-url="+at, "--cluster-secret-file="+c.secret)
 
 			var nodes []struct {

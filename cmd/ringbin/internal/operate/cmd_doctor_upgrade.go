@@ -20,17 +20,17 @@ func addUpgradeFindings(ctx context.Context, c *client.Client, operator *cli.Cli
 	ctx, cancel := context.WithTimeout(ctx, examineWithin)
 	defer cancel()
 
-	level, isKnown := fetchKnownLevel(ctx, c)
-	if !isKnown || level >= meta.LevelNewest {
+	levels, isKnown := fetchLevels(ctx, c)
+	if !isKnown || levels.ofNode >= meta.LevelNewest {
 		return findings
 	}
 
 	for i := range findings {
 		adviseFormerReason(&findings[i])
 	}
-	if level < meta.LevelFloor {
+	if levels.ofCluster < meta.LevelFloor {
 		floor := meta.LevelFloor.Release()
-		findings = append(findings, upgradeFinding("upgrade_needs_stop", "the node runs a release before "+floor, health.Advice{
+		findings = append(findings, upgradeFinding("upgrade_needs_stop", "at least one member runs a release before "+floor, health.Advice{
 			Meaning: "This version cannot run beside it, so a rolling upgrade would cause an outage.",
 			Do:      "Stop all nodes before you start this version on any, or first upgrade the cluster to " + floor + ", one node at a time.",
 		}))
@@ -50,24 +50,28 @@ func addUpgradeFindings(ctx context.Context, c *client.Client, operator *cli.Cli
 	return findings
 }
 
-// fetchKnownLevel returns the highest cluster level that a node's release supports. Only its metrics tell that without
-// the admin token, so isKnown is false for a public port.
-func fetchKnownLevel(ctx context.Context, c *client.Client) (level meta.Level, isKnown bool) {
+// nodeLevels are the highest cluster levels that a node's release supports, and that all members do.
+type nodeLevels struct{ ofNode, ofCluster meta.Level }
+
+// fetchLevels reads a node's metrics, because only they tell the levels without the admin token. So isKnown is false for
+// a public port.
+func fetchLevels(ctx context.Context, c *client.Client) (levels nodeLevels, isKnown bool) {
 	resp, err := c.Probe(ctx, http.MethodGet, "/metrics")
 	if err != nil {
-		return 0, false
+		return levels, false
 	}
 	defer func() { _ = resp.Body.Close() }() // it was only read
 	if resp.StatusCode != http.StatusOK {
-		return 0, false
+		return levels, false
 	}
 
 	for lines := bufio.NewScanner(io.LimitReader(resp.Body, cli.ResponseMax)); lines.Scan(); {
-		if _, err := fmt.Sscanf(lines.Text(), "ringbin_known_level %d", &level); err == nil {
-			return level, true
+		_, _ = fmt.Sscanf(lines.Text(), "ringbin_cluster_level %d", &levels.ofCluster) // it fails for other lines
+		if _, err := fmt.Sscanf(lines.Text(), "ringbin_known_level %d", &levels.ofNode); err == nil {
+			isKnown = true
 		}
 	}
-	return 0, false
+	return levels, isKnown
 }
 
 // adviseFormerReason gives advice to the reasons that only earlier releases report.
