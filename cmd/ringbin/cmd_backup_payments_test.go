@@ -74,6 +74,33 @@ func TestRestoreListsPaymentsToRepeat(t *testing.T) { //nolint:paralleltest // w
 	}
 }
 
+func TestRestoreNamesLaterCustomers(t *testing.T) { //nolint:paralleltest // whole clusters, which look for leaked goroutines
+	testenv.Long(t)
+	saved, restored := filepath.Join(t.TempDir(), "backup"), filepath.Join(t.TempDir(), "restored")
+	r := &objectRig{Cluster: testcluster.Start(t, 1, testcluster.Options{}), t: t}
+	r.must("backup", "create", saved)
+	moment := strings.TrimSuffix(filepath.Base(firstManifestIn(t, saved)), ".json")
+
+	for _, email := range []string{"late@example.com", "gone@example.com"} {
+		account := r.must("account", "create", "--email="+email)
+		r.must("account", "deposit", account, "--reference="+email, "--amount-cents=900")
+	}
+	r.must("account", "reverse", "gone@example.com", "--reference=gone@example.com")
+	r.must("account", "delete", "gone@example.com", "--yes")
+	r.must("backup", "create", saved)
+
+	out := ringbin(t, "", "backup", "restore", saved, "--data-dir="+restored, "--at="+moment, "--allow-lost-secret")
+	for _, want := range []string{
+		"--amount-cents 900  # this account of late@example.com was created later",
+		"--amount-cents 900  # this account of gone@example.com was created and deleted later",
+		"Repeat any later deposits and reversals",
+	} {
+		if !strings.Contains(out, want) {
+			t.Errorf("want %q in:\n%s", want, out)
+		}
+	}
+}
+
 func firstManifestIn(t *testing.T, target string) string {
 	t.Helper()
 	manifests, err := filepath.Glob(filepath.Join(target, "snapshots", "*.json"))

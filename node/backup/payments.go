@@ -19,10 +19,31 @@ type LaterPayment struct {
 	UpToBalance bool      `json:"up_to_balance,omitempty"`
 	MaxCents    int64     `json:"max_cents,omitempty"` // what UpToBalance took; the restored balance lacks later charges
 	Time        time.Time `json:"time"`
-	// AccountMissing is set if the account was created after the Point.
-	AccountMissing bool `json:"account_missing,omitempty"`
+	// MissingAccount is set if the account was created after the Point.
+	MissingAccount *MissingAccount `json:"missing_account,omitempty"`
 
 	index uint64 // of its log entry
+}
+
+// MissingAccount says who has paid into an account that a state lacks.
+type MissingAccount struct {
+	Email           string `json:"email,omitempty"`
+	UnverifiedEmail string `json:"unverified_email,omitempty"`
+	Name            string `json:"name,omitempty"`
+	Deleted         bool   `json:"deleted,omitempty"` // its deletion was requested later, or is finished
+}
+
+// findMissingAccount returns nil if the state has the account.
+func (p *pastState) findMissingAccount(id string, later *meta.FSM) (*MissingAccount, error) {
+	if _, exists, err := p.fsm.Account(id); err != nil || exists {
+		return nil, err
+	}
+
+	a, _, err := later.Account(id) // an account with a ledger always keeps its record
+	if err != nil {
+		return nil, err
+	}
+	return &MissingAccount{Email: a.Email, UnverifiedEmail: a.UnverifiedEmail, Name: a.Name, Deleted: a.IsBeingDeleted() || a.IsDeleted()}, nil
 }
 
 // addLaterPayments adds the payments that only a later state has to the point, in their original order.
@@ -38,12 +59,9 @@ func (p *pastState) addLaterPayments(later *meta.FSM) error {
 	}
 
 	for _, payment := range RequestsFor(missing) {
-		_, exists, err := p.fsm.Account(payment.Account)
-		if err != nil {
+		if payment.MissingAccount, err = p.findMissingAccount(payment.Account, later); err != nil {
 			return err
 		}
-
-		payment.AccountMissing = !exists
 		if !listed[payment.identity()] {
 			p.point.Payments = append(p.point.Payments, payment)
 		}

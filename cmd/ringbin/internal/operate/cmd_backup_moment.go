@@ -66,11 +66,28 @@ func printLaterPayments(w io.Writer, payments []backup.LaterPayment) {
 
 	for _, p := range payments {
 		note := ""
-		if p.AccountMissing {
-			note = "  # this account was created later: create it again, and use its new ID"
+		if p.MissingAccount != nil {
+			note = "  # " + cli.SanitizeForTerminal(describeMissingAccount(*p.MissingAccount))
 		}
 		_, _ = fmt.Fprintf(w, "  %s%s\n", cli.PaymentCommand(p), note)
 	}
+}
+
+func describeMissingAccount(a backup.MissingAccount) string {
+	owner := ""
+	switch {
+	case a.Email != "":
+		owner = " of " + a.Email
+	case a.UnverifiedEmail != "":
+		owner = " of " + a.UnverifiedEmail + " (not verified)"
+	case a.Name != "":
+		owner = fmt.Sprintf(" of %q", a.Name)
+	}
+
+	if a.Deleted {
+		return "this account" + owner + " was created and deleted later: omit this command, unless you create the account again"
+	}
+	return "this account" + owner + " was created later: create it again, and use its new ID"
 }
 
 func printBackupWarnings(w io.Writer, warnings []string) {

@@ -113,7 +113,18 @@ func printRestoreReport(w io.Writer, r backup.RestoreReport, drives []string) {
 	}
 
 	printPoint(w, r.Point)
+	printEndOfBackup(w, r.Point)
 	printPendingDeletions(w, r.PendingDeletions)
+}
+
+// printEndOfBackup names what no restore can list, because it happened after the backup's last write.
+func printEndOfBackup(w io.Writer, p *backup.Point) {
+	if p == nil {
+		return
+	}
+
+	_, _ = fmt.Fprintf(w, "The backup has nothing after %s. Repeat any later deposits and reversals from your payment provider's records, and any later revocations and takedowns.\n",
+		p.ProtectedUntil.Format(time.RFC3339))
 }
 
 // printPendingDeletions prints the command that keeps each account that a restored cluster would delete.
