@@ -45,6 +45,15 @@ type examined struct {
 	Findings []health.Finding `json:"findings"`
 }
 
+// withStatusOfFindings corrects the status that a node has reported, because it knows neither of the upgrade nor of this
+// machine's checks.
+func (e examined) withStatusOfFindings() examined {
+	if e.Status == "ok" && len(e.Findings) > 0 {
+		e.Status = "degraded"
+	}
+	return e
+}
+
 // DoctorCommand returns the command "doctor".
 func DoctorCommand() *cobra.Command {
 	cmd := &cobra.Command{
@@ -100,10 +109,7 @@ to do before the upgrade. It needs the cluster secret to check the settings for 
 			if !ready && e.Status != "unreachable" {
 				e.Findings = addUpgradeFindings(cmd.Context(), c, operator, e.Findings)
 			}
-			if e.Status == "ok" && len(e.Findings) > 0 { // the node knows neither of the upgrade nor of this machine's checks
-				e.Status = "degraded"
-			}
-			all = append(all, e)
+			all = append(all, e.withStatusOfFindings())
 		}
 		if dir != "" {
 			if err := cli.UseOptionsOfDataDir(cmd, dir, "free-floor-bytes"); err != nil {
