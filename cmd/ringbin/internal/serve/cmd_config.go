@@ -84,7 +84,7 @@ checks that file under systemd, the command tests every path as the service sees
 
 // describeFaults is [cli.ErrorLine] for each of several joined errors, of which that function would show only one.
 func describeFaults(err error) string {
-	joined, isJoined := err.(interface{ Unwrap() []error }) //nolint:errorlint // a wrapper's own text must stay
+	joined, isJoined := err.(interface{ Unwrap() []error }) // not errors.As, because a wrapper's own text must stay
 	if !isJoined {
 		return cli.ErrorLine(err)
 	}
