@@ -87,8 +87,11 @@ func adaptAdvice(f *Finding, s situation) {
 			f.Meaning = "The cluster has no voter to spare."
 		}
 	case CodeRingChange:
-		if s.has(CodeNoWriteQuorum) {
+		switch {
+		case s.has(CodeNoWriteQuorum):
 			f.Do = "Do not wait for it while uploads fail, see " + CodeNoWriteQuorum + "."
+		case s.has(CodeRebalanceStalled):
+			f.Do = "It cannot finish by itself, see " + CodeRebalanceStalled + "."
 		}
 	case CodeDiverged:
 		if s.has(CodeNodeDown) {
@@ -112,6 +115,7 @@ func adaptNodeDown(f *Finding, s situation) {
 		return
 	case s.has(CodeLost):
 		f.Do = "Start each member that is down, because it may have replicas of the lost content. If one is permanently lost, start a new node with --replace and its name."
+	case s.has(CodeNoRoom): // the remaining members could not take over its content
 	case len(f.Members) > 0 && !slices.ContainsFunc(f.Members, func(m DownMember) bool { return !m.Removable }):
 		f.Do += " Enough members remain, so you can instead remove it with \"ringbin cluster remove NAME\"."
 		if slices.ContainsFunc(f.Members, func(m DownMember) bool { return m.HasShards }) {

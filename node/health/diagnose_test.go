@@ -40,12 +40,22 @@ func TestRemovalIsSuggestedOnlyIfSafe(t *testing.T) {
 		"too few remain":        {[]DownMember{{}}, []string{CodeNoTolerance, CodeUpgrade, CodeVoters, CodeCopies}, false},
 		"only codes are known":  {nil, nil, false},
 		"content is lost":       {[]DownMember{{Removable: true}}, []string{CodeLost}, false},
+		"the others are full":   {[]DownMember{{Removable: true}}, []string{CodeNoRoom}, false},
 		"no quorum":             {[]DownMember{{Removable: true}}, []string{CodeNoLeader}, false},
 		"a wrong secret":        {[]DownMember{{Removable: true}, {OtherSecret: true}}, []string{CodeOtherSecret}, false},
 	} {
 		findings := Diagnose(append(reasonsOf(c.others...), Reason{Code: CodeNodeDown, Members: c.members}))
 		if got := slices.ContainsFunc(findings, func(f Finding) bool { return strings.Contains(f.Do, "cluster remove") }); got != c.want {
 			t.Errorf("%s: removal is suggested: %t\n%+v", name, got, findings)
+		}
+	}
+}
+
+func TestNoWaitingForStalledRebalance(t *testing.T) {
+	t.Parallel()
+	for _, f := range Diagnose(reasonsOf(CodeRingChange, CodeRebalanceStalled)) {
+		if strings.HasPrefix(f.Do, "Wait") {
+			t.Errorf("%s: %s", f.Code, f.Do)
 		}
 	}
 }
