@@ -25,6 +25,12 @@ var ErrReopen = errors.New("it must restart with a new database: it then copies 
 // node's earlier confirmations that it stores a blob, so no upload can rely on a lost copy.
 func (n *Node) openStore(fs vfs.FS) (*blob.Store, error) {
 	dir := n.dir.Path(datadir.Blobs)
+	if !n.view.HasPeers() {
+		if err := blob.CheckWALs(fs, dir); err != nil {
+			return nil, err
+		}
+	}
+
 	for range setAsideMax {
 		store, err := n.tryOpenStore(fs, dir)
 		corrupt, ok := errors.AsType[*pebbledb.CorruptError](err)

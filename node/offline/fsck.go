@@ -252,6 +252,10 @@ func (f *fsck) checkBlobs(ctx context.Context, fsm *meta.FSM) error {
 	if !f.d.Exists(datadir.Blobs) {
 		return nil
 	}
+	if err := blob.CheckWALs(vfs.Default, f.d.Path(datadir.Blobs)); err != nil && f.d.Identity().IsAlone() {
+		f.addProblem("blob store: %s", messageOf(err))
+	}
+
 	err := blob.CheckTables(ctx, vfs.Default, f.d.Path(datadir.Blobs))
 	if err != nil && !isUnopenable(err) && !errors.Is(err, fs.ErrPermission) { // the next step reports those
 		f.addProblem("blob store: %v", err)

@@ -13,6 +13,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"ringbin/storage"
 	"ringbin/storage/durable"
 	"ringbin/storage/pebbledb"
 )
@@ -62,7 +63,23 @@ func TestCleanStopNeedsNoWAL(t *testing.T) {
 	mustClose(t, s)
 
 	deleteWALs(t, fs, testDir)
+	must(t, CheckWALs(fs, testDir))
 	mustHold(t, openTest(t, testOptions(fs)), b)
+}
+
+func TestMissingWALsAreNoticedAfterAPowerCut(t *testing.T) {
+	t.Parallel()
+	fs := vfs.NewCrashableMem()
+	must(t, CheckWALs(fs, testDir))
+	mustClose(t, openAt(t, fs, testDir))
+	put(t, openTest(t, testOptions(fs)), content(1, 300), Mark{Generation: 1})
+
+	crashed := fs.CrashClone(vfs.CrashCloneCfg{})
+	must(t, CheckWALs(crashed, testDir))
+	deleteWALs(t, crashed, testDir)
+	if err := CheckWALs(crashed, testDir); storage.KindOf(err) != storage.KindCorrupt {
+		t.Errorf("without the WALs: %v", err)
+	}
 }
 
 func TestDeletedWALIsSavedBeforeAPowerCut(t *testing.T) {
@@ -106,6 +123,9 @@ func TestCloseOnAFullDiskKeepsTheWAL(t *testing.T) {
 	full.Store(true)
 	mustClose(t, s)
 
+	if _, err := mem.Stat(mem.PathJoin(testDir, storeDBDir, unflushedFile)); err != nil {
+		t.Errorf("the store would not miss its WALs: %v", err)
+	}
 	mustHold(t, openTest(t, testOptions(mem)), b)
 }
 

@@ -35,6 +35,9 @@ func OpenMetaOn(fs vfs.FS, dir string, logger *slog.Logger) (*meta.FSM, error) {
 // OpenBlobs opens the blob store in dir, which is in a node's data directory. The store also reads the
 // drives that it remembers, so `drives` is needed only to write to them.
 func OpenBlobs(dir string, node storage.NodeID, drives []string, logger *slog.Logger) (*blob.Store, error) {
+	if err := blob.CheckWALs(vfs.Default, dir); err != nil {
+		return nil, err
+	}
 	return blob.Open(dir, blob.Options{
 		FS: datadir.InheritingFS(vfs.Default), Logger: logger, FreeFloorBytes: -1, Node: node, Drives: drives, DataDir: datadir.PathForMarkers(vfs.Default, filepath.Dir(dir)),
 	})
