@@ -62,6 +62,55 @@ func TestDeletedFiles(t *testing.T) {
 	m.refill(t, backup)
 }
 
+// TestMovedFilesReturn checks that a single node refuses to start without files that it needs, and has everything once they are back.
+func TestMovedFilesReturn(t *testing.T) {
+	testenv.Long(t)
+	runBesideOthers(t)
+	bin := processes.Build(t)
+	p := processes.Start(t, bin, 1, processes.Options{})
+	m := &damagedMachine{p: p, bin: bin, dir: p.Dir(0), key: p.Account(100_000)}
+	m.upload(t, content(1, 500), content(2, 30_000))
+	p.Kill(0)
+
+	for _, missing := range []struct {
+		paths []string
+		says  string
+	}{
+		{matches(t, m.dir, "blobs/db/*.log"), "*.log files"},
+		{[]string{filepath.Join(m.dir, datadir.Raft), filepath.Join(m.dir, datadir.Meta)}, "no other node has them"},
+	} {
+		putBack := moveAside(t, missing.paths)
+		if status, out := runTool(t, bin, "fsck", "--data-dir", m.dir); status == 0 {
+			t.Errorf("fsck without %q: %s", missing.paths, out)
+		}
+		if status, message, _ := m.startAndRead(t); status != 78 || !strings.Contains(message, missing.says) {
+			t.Fatalf("serve without %q: status %d: %s", missing.paths, status, message)
+		}
+
+		putBack()
+		m.mustLose(t, 0, "with the files back")
+	}
+}
+
+func moveAside(t *testing.T, paths []string) (putBack func()) {
+	t.Helper()
+	aside := t.TempDir()
+	rename := func(from, to string) {
+		if err := os.Rename(from, to); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	for _, path := range paths {
+		rename(path, filepath.Join(aside, filepath.Base(path)))
+	}
+	return func() {
+		for _, path := range paths {
+			rename(filepath.Join(aside, filepath.Base(path)), path)
+		}
+	}
+}
+
 func removeAll(t *testing.T, dir string, globs ...string) {
 	t.Helper()
 	for _, glob := range globs {

@@ -222,7 +222,7 @@ func (d *Dir) readAnyIdentity() error {
 }
 
 // handleLostData handles a cluster member that has lost part of its data directory. If the Raft log is
-// missing, the node gets a new id. If the blob store is missing, the node increments its incarnation
+// missing, the node gets a new id, unless it is the only member. If the blob store is missing, the node increments its incarnation
 // number, so that the cluster no longer counts on the copies that the node had stored.
 func (d *Dir) handleLostData() error {
 	if d.id.Cluster == "" {
@@ -236,6 +236,13 @@ func (d *Dir) handleLostData() error {
 
 	if !d.Exists(Raft) && d.id.IsAlone() && d.HasEntries(Meta) {
 		return nil // no other node has that metadata, so the start fails at the Raft log instead
+	}
+	if !d.Exists(Raft) && d.id.IsAlone() { // a new id would start an empty cluster, and could not decrypt the stored secrets
+		return &storage.Error{
+			Op: "datadir.handleLostData", Kind: storage.KindCorrupt,
+			Text: fmt.Sprintf(`%s and the metadata in %s are missing, and no other node has them: put them back, or mount their volume. `+
+				`If they are gone, move the data directory away, and run "ringbin backup restore" or start a new cluster`, d.Path(Raft), d.Path(Meta)),
+		}
 	}
 	if !d.Exists(Raft) {
 		// Remove the metadata too. The cluster that this node joins next may have a different history, for
