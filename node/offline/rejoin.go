@@ -34,7 +34,7 @@ type RejoinReport struct {
 
 	Others     []string `json:"other_members,omitempty"` // their addresses
 	Responding int      `json:"responding"`              // how many of them
-	// Confirmed is the address of a member that does not need this node's log. Unasked says why none could be asked.
+	// Confirmed is the address of a member whose cluster works without this node. Unasked says why none could be asked.
 	Confirmed string `json:"confirmed_by,omitempty"`
 	Unasked   string `json:"unasked,omitempty"`
 	// Original is the address of a running node with the same id, of whose data directory this one is a copy.
@@ -159,7 +159,7 @@ func (rep *RejoinReport) probeMembers(ctx context.Context, id datadir.Identity) 
 	return responding
 }
 
-// askMembers looks for a member that does not need this node's log. It calls under this node's id, because a member
+// askMembers looks for a member whose cluster works without this node. It calls under this node's id, because a member
 // tells only the caller itself that it was removed.
 func (rep *RejoinReport) askMembers(ctx context.Context, o RejoinOptions, addrs []string) error {
 	if len(addrs) == 0 {
@@ -199,24 +199,34 @@ func (rep *RejoinReport) askMembers(ctx context.Context, o RejoinOptions, addrs 
 	return failure
 }
 
-// isDispensableFor reports whether a member's cluster has every write that this node has acknowledged, or has given
-// them up in a recovery. A leader has all entries that were committed up to its term.
+// isDispensableFor reports whether a member's cluster works without this node, and has every write that it has
+// acknowledged, or has given them up in a recovery. A leader has all entries that were committed up to its term.
 func (rep *RejoinReport) isDispensableFor(member peer.Status) bool {
 	hasOtherLeader := member.Leader != "" && member.Leader != rep.Node && member.Term >= rep.end.Term
-	hasWholeLog := rep.end.Index > 0 && member.Applied >= rep.end.Index
-	return member.Removed || hasOtherLeader || hasWholeLog
+	return member.Removed || hasOtherLeader
 }
 
-// mayBeOnlyVoter reports whether this node may have acknowledged writes that no other member has stored.
-func (rep *RejoinReport) mayBeOnlyVoter() bool {
+// mayBeNeededForQuorum reports whether all other members together may lack a majority of the votes.
+func (rep *RejoinReport) mayBeNeededForQuorum() bool {
 	if rep.end.Members == nil {
 		return len(rep.Others) < datadir.QuorumWithoutOne
 	}
-	isOtherVoter := func(s cluster.Server) bool { return s.Voter && s.ID != rep.Node }
-	return !slices.ContainsFunc(rep.end.Members, isOtherVoter)
+
+	var own, others int
+	for _, s := range rep.end.Members {
+		switch {
+		case !s.Voter:
+		case s.ID == rep.Node:
+			own++
+		default:
+			others++
+		}
+	}
+	return others <= own
 }
 
-// Refusal returns KindConflict if the node may have the only record of acknowledged writes.
+// Refusal returns KindConflict if the node may have the only record of acknowledged writes, or if its
+// cluster has no quorum without it.
 func (rep *RejoinReport) Refusal() error {
 	const (
 		unchanged = "nothing was changed, because "
@@ -228,7 +238,7 @@ func (rep *RejoinReport) Refusal() error {
 
 	// One member that responds proves nothing, because it may have missed the last writes. But each write has reached
 	// a majority of the voters, so all members together have it.
-	allVotersRemain := rep.Responding >= len(rep.Others) && !rep.mayBeOnlyVoter()
+	allVotersRemain := rep.Responding >= len(rep.Others) && !rep.mayBeNeededForQuorum()
 	isUnused := rep.Discards != nil && !rep.Discards.HadAccounts && !rep.Damaged
 	livesElsewhere := allVotersRemain || rep.Confirmed != "" || rep.Original != "" || rep.Successor != ""
 	others := strings.Join(rep.Others, ", ")
@@ -249,8 +259,8 @@ func (rep *RejoinReport) Refusal() error {
 		return refuse("this node is damaged and the other members (%s) have no quorum without it, so it may have the only record of the last writes. "+
 			"Start those that are down. If that gives them no quorum, %s", others, datadir.RemedyWithoutQuorum)
 	}
-	return refuse("the other members (%s) have no quorum without this node, and those that respond lack its last writes. "+
-		"Start those that are down, or start this node until they have caught up. %s", others, orForce)
+	return refuse("the other members (%s) have no quorum without this node, so resetting it would stop the cluster, and could erase its last writes. "+
+		"Start this node again, and first start or replace the members that are down. %s", others, orForce)
 }
 
 func isStateDamaged(ctx context.Context, d *datadir.Dir) bool {

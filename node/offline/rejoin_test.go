@@ -15,6 +15,7 @@ func TestRejoinNeedsEvidence(t *testing.T) {
 	used, unused := &Holdings{HadAccounts: true}, &Holdings{}
 	one, two := []string{"b"}, []string{"b", "c"}
 	onlyVoter := cluster.LogEnd{Members: []cluster.Server{{ID: "a", Voter: true}, {ID: "b"}}}
+	twoVoters := cluster.LogEnd{Members: []cluster.Server{{ID: "a", Voter: true}, {ID: "b", Voter: true}}}
 	nonVoter := cluster.LogEnd{Members: []cluster.Server{{ID: "a"}, {ID: "b", Voter: true}}}
 	for name, c := range map[string]struct {
 		report RejoinReport
@@ -26,11 +27,12 @@ func TestRejoinNeedsEvidence(t *testing.T) {
 		"no account so far":     {RejoinReport{Discards: unused, Damaged: true}, "the only copy"},
 		"clone":                 {RejoinReport{Discards: used, Original: "a"}, permitted},
 		"all stopped":           {RejoinReport{Discards: used, Others: two}, "the last copy"},
-		"one lags":              {RejoinReport{Discards: used, Others: two, Responding: 1}, "lack its last writes"},
+		"one lags":              {RejoinReport{Discards: used, Others: two, Responding: 1}, "would stop the cluster"},
 		"one confirms":          {RejoinReport{Discards: used, Others: two, Responding: 1, Confirmed: "b"}, permitted},
 		"no secret":             {RejoinReport{Discards: used, Others: two, Responding: 1, Unasked: "x"}, "--cluster-secret-file"},
 		"all respond":           {RejoinReport{Discards: used, Others: two, Responding: 2, Unasked: "x"}, permitted},
-		"only voter":            {RejoinReport{Discards: used, Others: two, Responding: 2, end: onlyVoter}, "lack its last writes"},
+		"only voter":            {RejoinReport{Discards: used, Others: two, Responding: 2, end: onlyVoter}, "would stop the cluster"},
+		"one of two voters":     {RejoinReport{Discards: used, Others: one, Responding: 1, end: twoVoters}, "would stop the cluster"},
 		"not a voter":           {RejoinReport{Discards: used, Others: one, Responding: 1, end: nonVoter}, permitted},
 		"removed":               {RejoinReport{Discards: used, Others: two, Removed: true}, permitted},
 		"after a handover":      {RejoinReport{Discards: used, Others: two, Successor: "s"}, permitted},
@@ -55,8 +57,7 @@ func TestMemberThatConfirmsRejoin(t *testing.T) {
 		want   bool
 	}{
 		"lags":                {intact, peer.Status{Applied: 8, Term: 3}, false},
-		"has caught up":       {intact, peer.Status{Applied: 9, Term: 3}, true},
-		"end of log unknown":  {cluster.LogEnd{}, peer.Status{Applied: 9, Term: 3}, false},
+		"has no quorum":       {intact, peer.Status{Applied: 9, Term: 3}, false},
 		"has a leader":        {intact, peer.Status{Applied: 8, Term: 3, Leader: "c"}, true},
 		"has a former leader": {intact, peer.Status{Applied: 8, Term: 2, Leader: "c"}, false},
 		"follows this node":   {intact, peer.Status{Applied: 8, Term: 3, Leader: "a"}, false},

@@ -173,7 +173,9 @@ be the only copy of acknowledged writes, so start the other members first.`,
 			Was string `json:"was"`
 			Is  string `json:"is"`
 		}{string(was), string(is)}
-		return cli.PrintResult(cmd, v, func(w io.Writer) { _, _ = fmt.Fprintf(w, "%s is %s now; start it with --join\n", v.Was, v.Is) })
+		return cli.PrintResult(cmd, v, func(w io.Writer) {
+			_, _ = fmt.Fprintf(w, "%s is %s now; start it with --join, and with --replace %[1]s if the cluster still lists that member\n", v.Was, v.Is)
+		})
 	}
 	return cmd
 }
@@ -228,7 +230,7 @@ func printRejoin(w io.Writer, r offline.RejoinReport) {
 		line("members     %d of the %d other members respond (%s)", r.Responding, len(r.Others), cli.SanitizeForTerminal(strings.Join(r.Others, ", ")))
 	}
 	if r.Confirmed != "" {
-		line("            the member at %s does not need this node's log", cli.SanitizeForTerminal(r.Confirmed))
+		line("            the member at %s works without this node", cli.SanitizeForTerminal(r.Confirmed))
 	}
 	if r.Original != "" {
 		line("            a node with the same ID is running at %s", cli.SanitizeForTerminal(r.Original))
