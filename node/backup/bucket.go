@@ -88,7 +88,7 @@ type bucket struct {
 func openBucket(address string, access Access) (*bucket, error) {
 	at, want := parseBucketAddress(address)
 	if want != "" {
-		return nil, badOptionError(theAddress, "%s", want)
+		return nil, badOptionError(theAddress, "expected %s", want)
 	}
 	creds, err := readCredentials(access.CredentialsFile)
 	if err != nil {

@@ -128,7 +128,7 @@ func createOnce(ctx context.Context, o CreateOptions) (CreateReport, error) {
 
 func withTargetForWriting(ctx context.Context, o CreateOptions, u use, work func(context.Context, *target) error) error {
 	if want := InvalidTargetReason(o.Dir, ""); want != "" {
-		return badOptionError(theAddress, "%s", want)
+		return badOptionError(theAddress, "expected %s", want)
 	}
 	tg, err := openTarget(o.Dir, o.Access, o.Logger)
 	if err != nil {

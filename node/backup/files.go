@@ -74,7 +74,7 @@ func isTargetFull(err error) bool { return storage.CodeOf(err) == codeTargetFull
 
 func openStorage(address string, access Access) (files, error) {
 	if want := invalidAddressReason(address); want != "" {
-		return nil, badOptionError(theAddress, "%s", want)
+		return nil, badOptionError(theAddress, "expected %s", want)
 	}
 	if IsDirectory(address) {
 		return newDirectory(address), nil
