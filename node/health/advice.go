@@ -74,7 +74,7 @@ var clusterAdvice = []reasonInfo{
 		code: CodeLost, severity: SeverityDataLoss,
 		meaning: "Content is lost. Requests for it return 503 or break off, but never return 404, until a good replica returns.",
 		do: "First bring back the drives or members that may have replicas: mount missing drives, and start members that are down. " +
-			"\"ringbin cluster lost\" lists the affected items, and \"ringbin backup refill SOURCE\" copies them from a backup or a standby. Upload again or delete only those that neither has. Sync tools skip them, because they are still listed, so rclone needs --ignore-times.",
+			"\"ringbin cluster lost\" lists the affected items, and \"ringbin backup refill SOURCE\" copies them from a backup or a standby. Upload again or delete only those that neither has. Sync tools skip them, because they are still listed, so make the tool copy unchanged files too.",
 	},
 	{
 		code: CodeSecretFileLost, severity: SeverityOutage,
