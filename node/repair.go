@@ -26,7 +26,7 @@ var ErrReopen = errors.New("it must restart with a new database: it then copies 
 func (n *Node) openStore(fs vfs.FS) (*blob.Store, error) {
 	dir := n.dir.Path(datadir.Blobs)
 	if !n.view.HasPeers() {
-		if err := blob.CheckWALs(fs, dir); err != nil {
+		if err := blob.CheckFiles(fs, dir); err != nil {
 			return nil, err
 		}
 	}
@@ -62,7 +62,7 @@ func (n *Node) openStore(fs vfs.FS) (*blob.Store, error) {
 // new database, and keeps the old one for as long as any content is lost.
 func (n *Node) replaceDatabase(fs vfs.FS, dir string, corrupt *pebbledb.CorruptError) (*blob.Store, error) {
 	n.logger.Error("files of a blob database are missing or truncated, so its intact blobs are copied to a new one: "+
-		`put the files back and restart the node, or run "ringbin backup refill"`, "path", corrupt.Path, "err", corrupt.Err)
+		`put the files back into this path and restart the node, or run "ringbin backup refill"`, "path", corrupt.Path, "err", corrupt.Err)
 	if err := n.dir.UpdateIdentity(func(r *datadir.Identity) { r.Incarnation++ }); err != nil {
 		return nil, err
 	}

@@ -252,7 +252,7 @@ func (f *fsck) checkBlobs(ctx context.Context, fsm *meta.FSM) error {
 	if !f.d.Exists(datadir.Blobs) {
 		return nil
 	}
-	if err := blob.CheckWALs(vfs.Default, f.d.Path(datadir.Blobs)); err != nil && f.d.Identity().IsAlone() {
+	if err := blob.CheckFiles(vfs.Default, f.d.Path(datadir.Blobs)); err != nil && f.d.Identity().IsAlone() {
 		f.addProblem("blob store: %s", messageOf(err))
 	}
 

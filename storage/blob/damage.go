@@ -36,6 +36,7 @@ type damage struct {
 // without limit.
 func (s *Store) onBackgroundError(err error) {
 	s.wal.jobFailed.raise()
+	s.mayHaveOwnStrays.Store(true)
 	if n, ok := s.damage.mayLog(); ok {
 		s.logger.Error("database background work failed", "path", s.path, "err", err, "not_logged", n)
 	}

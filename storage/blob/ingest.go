@@ -69,14 +69,14 @@ func (s *Store) ingestAndExcise(ctx context.Context, t *stagedTable) error {
 	defer s.lockTables(tablesExclusive)()
 	start, end := s.lay.keyRange(t.cid)
 	_, err := pebbledb.Unwrap(s.db).IngestAndExcise(ctx, paths, nil, nil, pebble.KeyRange{Start: start, End: end})
-	return err
+	return s.noteStraysAfter(err)
 }
 
 // ingestTogether ingests the tables of a group that could be synced. A failed ingest is not repeated: that would retry
 // the sync of the directory, and leave second links to the tables, which erasing their blobs would not remove.
 func (s *Store) ingestTogether(ctx context.Context, group []*tableCommit) {
 	if paths := s.syncTablesAndRows(group); len(paths) > 0 {
-		setResult(group, s.db.Ingest(ctx, paths))
+		setResult(group, s.noteStraysAfter(s.db.Ingest(ctx, paths)))
 	}
 }
 

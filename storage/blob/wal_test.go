@@ -63,21 +63,21 @@ func TestCleanStopNeedsNoWAL(t *testing.T) {
 	mustClose(t, s)
 
 	deleteWALs(t, fs, testDir)
-	must(t, CheckWALs(fs, testDir))
+	must(t, CheckFiles(fs, testDir))
 	mustHold(t, openTest(t, testOptions(fs)), b)
 }
 
 func TestMissingWALsAreNoticedAfterAPowerCut(t *testing.T) {
 	t.Parallel()
 	fs := vfs.NewCrashableMem()
-	must(t, CheckWALs(fs, testDir))
+	must(t, CheckFiles(fs, testDir))
 	mustClose(t, openAt(t, fs, testDir))
 	put(t, openTest(t, testOptions(fs)), content(1, 300), Mark{Generation: 1})
 
 	crashed := fs.CrashClone(vfs.CrashCloneCfg{})
-	must(t, CheckWALs(crashed, testDir))
+	must(t, CheckFiles(crashed, testDir))
 	deleteWALs(t, crashed, testDir)
-	if err := CheckWALs(crashed, testDir); storage.KindOf(err) != storage.KindCorrupt {
+	if err := CheckFiles(crashed, testDir); storage.KindOf(err) != storage.KindCorrupt {
 		t.Errorf("without the WALs: %v", err)
 	}
 }

@@ -19,20 +19,12 @@ const filter = bloom.FilterPolicy(10)
 // properties and replaced rows, at which a lookup or a compaction fails later. It skips the tables whose first key
 // `skip` selects; that may be nil. It changes nothing.
 func Check(ctx context.Context, fs vfs.FS, path string, skip func(firstKey []byte) bool) error {
-	o := &pebble.Options{
-		FS: fs, ReadOnly: true, Logger: Log{Logger: slog.New(slog.DiscardHandler)},
-		EventListener: &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}}, // the default exits
-	}
-	db, err := Open(fs, path, o)
+	levels, err := ListTables(fs, path)
 	if err != nil {
 		return err
 	}
-	levels, err := db.SSTables()
-	if err := errors.Join(err, db.Close()); err != nil {
-		return err
-	}
 
-	o = &pebble.Options{FS: fs, Filters: map[string]pebble.FilterPolicy{filter.Name(): filter}}
+	o := &pebble.Options{FS: fs, Filters: map[string]pebble.FilterPolicy{filter.Name(): filter}}
 	o.EnsureDefaults()
 	var faults []error
 	for _, level := range levels {
@@ -40,7 +32,7 @@ func Check(ctx context.Context, fs vfs.FS, path string, skip func(firstKey []byt
 			if ctx.Err() != nil || skip != nil && skip(level[i].Smallest.UserKey) {
 				continue
 			}
-			table := fs.PathJoin(path, level[i].BackingSSTNum.String()+".sst")
+			table := fs.PathJoin(path, TableFile(&level[i]))
 			if err := checkTable(ctx, o, table); err != nil {
 				faults = append(faults, fmt.Errorf("%s: %w", table, err))
 			}
@@ -48,6 +40,23 @@ func Check(ctx context.Context, fs vfs.FS, path string, skip func(firstKey []byt
 	}
 	return errors.Join(append(faults, ctx.Err())...)
 }
+
+// ListTables returns the tables of a database that is not in use, by level. It changes nothing.
+func ListTables(fs vfs.FS, path string) ([][]pebble.SSTableInfo, error) {
+	o := &pebble.Options{
+		FS: fs, ReadOnly: true, Logger: Log{Logger: slog.New(slog.DiscardHandler)},
+		EventListener: &pebble.EventListener{DataCorruption: func(pebble.DataCorruptionInfo) {}}, // the default exits
+	}
+	db, err := Open(fs, path, o)
+	if err != nil {
+		return nil, err
+	}
+	levels, err := db.SSTables()
+	return levels, errors.Join(err, db.Close())
+}
+
+// TableFile returns the name of the file that has a table.
+func TableFile(t *pebble.SSTableInfo) string { return t.BackingSSTNum.String() + ".sst" }
 
 func checkTable(ctx context.Context, o *pebble.Options, path string) error {
 	f, err := o.FS.Open(path)

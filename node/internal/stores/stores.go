@@ -35,7 +35,7 @@ func OpenMetaOn(fs vfs.FS, dir string, logger *slog.Logger) (*meta.FSM, error) {
 // OpenBlobs opens the blob store in dir, which is in a node's data directory. The store also reads the
 // drives that it remembers, so `drives` is needed only to write to them.
 func OpenBlobs(dir string, node storage.NodeID, drives []string, logger *slog.Logger) (*blob.Store, error) {
-	if err := blob.CheckWALs(vfs.Default, dir); err != nil {
+	if err := blob.CheckFiles(vfs.Default, dir); err != nil {
 		return nil, err
 	}
 	return blob.Open(dir, blob.Options{
