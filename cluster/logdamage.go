@@ -62,7 +62,7 @@ func blameIfCorrupt(path string, err error) error {
 	return err
 }
 
-var errNoDatabase = errors.New("a member's log cannot be empty; if it is on a volume of its own, check that this is mounted")
+var errNoDatabase = errors.New("a member's log cannot be empty; if it was moved, put it back before you run any other command, and if it is on a volume of its own, check that this is mounted")
 
 // requireDatabase keeps a member from creating a blank database in the place of a lost one.
 func requireDatabase(o LogOptions) error {

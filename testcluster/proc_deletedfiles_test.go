@@ -78,6 +78,7 @@ func TestMovedFilesReturn(t *testing.T) {
 	}{
 		{matches(t, m.dir, "blobs/db/*.log"), "*.log files"},
 		{[]string{filepath.Join(m.dir, datadir.Raft), filepath.Join(m.dir, datadir.Meta)}, "no other node has them"},
+		{[]string{filepath.Join(m.dir, datadir.Blobs)}, "no other node has its content"},
 	} {
 		putBack := moveAside(t, missing.paths)
 		if status, out := runTool(t, bin, "fsck", "--data-dir", m.dir); status == 0 {

@@ -253,6 +253,13 @@ func (d *Dir) handleLostData() error {
 		d.id = Identity{Format: FormatReleased, Node: NewNodeID(), Incarnation: 1, Peers: d.id.Peers}
 		return d.saveIdentity()
 	}
+	if !d.Exists(Blobs) && d.id.IsAlone() && d.HasEntries(Meta) { // the folder could not be put back over a new database
+		return &storage.Error{
+			Op: "datadir.handleLostData", Kind: storage.KindCorrupt,
+			Text: fmt.Sprintf(`%s is missing, and no other node has its content: put it back, or mount its volume. `+
+				`If it is gone, create it empty for the node's user, start the node, and run "ringbin backup refill"`, d.Path(Blobs)),
+		}
+	}
 	blobs, err := blob.HasStore(d.fs, d.Path(Blobs))
 	if err == nil && !blobs {
 		d.id.Incarnation++
