@@ -201,6 +201,25 @@ func applyFrom(entries raft.LogStore, first uint64, fsm raft.BatchingFSM, end *L
 	return nil
 }
 
+// CountCommands counts the commands from an index on that the function `selects` accepts. It omits those that only a snapshot has.
+func (l *OfflineLog) CountCommands(from uint64, selects func(command []byte) bool) (count int, _ error) {
+	end, first, err := l.indexBounds()
+	if err != nil || first == 0 {
+		return 0, err
+	}
+
+	for i := max(from, first); i <= end.Index; i++ {
+		var e raft.Log
+		if err := l.log.entries.GetLog(i, &e); err != nil {
+			return 0, fmt.Errorf("entry %d: %w", i, err)
+		}
+		if e.Type == raft.LogCommand && selects(e.Data) {
+			count++
+		}
+	}
+	return count, nil
+}
+
 // indexBounds returns the end of the log, and the index of the first entry that is not obsolete. That index is
 // 0 if the log has no such entries.
 func (l *OfflineLog) indexBounds() (end LogEnd, first uint64, err error) {

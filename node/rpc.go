@@ -197,7 +197,13 @@ func (s rpcServer) Status(ctx context.Context) (peer.Status, error) {
 		}
 		st.Removed = gone
 	}
-	return st, nil
+	if !st.Removed {
+		return st, nil
+	}
+
+	epoch, err := s.n.fsm.Epoch()
+	st.EpochIndex = epoch.Index
+	return st, err
 }
 
 // WasRemoved reports whether the calling node was removed from the cluster. It also

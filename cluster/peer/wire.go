@@ -259,6 +259,8 @@ type Status struct {
 	MediumBytes int64 `cbor:"93,keyasint,omitempty"`
 
 	Removed bool `cbor:"56,keyasint,omitempty"` // the node that asks for the status was removed from the cluster
+	// EpochIndex is the log index of the last recovery. Only a removed node is told, because it may have later entries.
+	EpochIndex uint64 `cbor:"180,keyasint,omitempty"`
 
 	Lost       int64 `cbor:"50,keyasint,omitempty"` // lost blobs for which this node is the first owner in the ring
 	Rebuilding bool  `cbor:"51,keyasint,omitempty"` // it rebuilds its damaged database of blobs

@@ -43,7 +43,11 @@ type RejoinReport struct {
 	// Successor is the cluster that has taken over with all writes in a handover.
 	Successor string `json:"successor,omitempty"`
 
-	end cluster.LogEnd // zero unless the log and the metadata are intact
+	// LeftOut counts the writes in this node's log that its cluster has lost, because another node was recovered.
+	LeftOut int `json:"writes_left_out,omitempty"`
+
+	end         cluster.LogEnd // zero unless the log and the metadata are intact
+	recoveredAt uint64         // the index of the last recovery, if a member has removed this node; 0: none
 }
 
 // RejoinOptions are the options of [CheckRejoin].
@@ -89,7 +93,28 @@ func CheckRejoin(ctx context.Context, o RejoinOptions) (RejoinReport, error) {
 	if err := rep.askMembers(ctx, o, responding); err != nil {
 		rep.Unasked = err.Error()
 	}
+	if rep.LeftOut, err = r.countWritesLeftOut(rep.recoveredAt); err != nil {
+		rep.Unreadable = err.Error()
+	}
 	return rep, ctx.Err()
+}
+
+// countWritesLeftOut counts the writes that an intact log has from the index at which another node was recovered.
+func (r *recovery) countWritesLeftOut(recoveredAt uint64) (int, error) {
+	log, isIntact := r.log.(*cluster.OfflineLog)
+	if recoveredAt == 0 || !isIntact {
+		return 0, nil
+	}
+	own, err := r.ahead.Epoch()
+	if err != nil || own.Index == recoveredAt { // this node has joined after that recovery
+		return 0, err
+	}
+
+	firstLeftOut := recoveredAt - 1 // the recovery's new configuration has taken its place
+	return log.CountCommands(firstLeftOut, func(command []byte) bool {
+		summary, _ := meta.SummarizeEntry(command) // a newer version's command counts as a write
+		return summary.HasWrites
+	})
 }
 
 // readState replays the Raft log as a recovery does, because after a crash the metadata lacks the last writes.
@@ -192,7 +217,7 @@ func (rep *RejoinReport) askMembers(ctx context.Context, o RejoinOptions, addrs 
 		case err != nil:
 			failure = err
 		case rep.isDispensableFor(status):
-			rep.Confirmed = addr
+			rep.Confirmed, rep.recoveredAt = addr, status.EpochIndex
 			return nil
 		}
 	}
@@ -244,6 +269,9 @@ func (rep *RejoinReport) Refusal() error {
 	others := strings.Join(rep.Others, ", ")
 
 	switch {
+	case rep.LeftOut > 0:
+		return refuse("the cluster was recovered from another node, and lacks %d later writes that this node has. "+
+			`To keep them, stop the recovered node, run "ringbin cluster recover" here, and rejoin that node instead. %s`, rep.LeftOut, orForce)
 	case rep.Cluster == "" || rep.Removed || isUnused || livesElsewhere:
 		return nil
 	case len(rep.Others) == 0:
