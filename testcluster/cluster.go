@@ -23,6 +23,7 @@ import (
 	"ringbin/cluster"
 	"ringbin/node"
 	"ringbin/storage"
+	"ringbin/storage/durable"
 	"ringbin/testcluster/client"
 	"ringbin/testcluster/internal/simdisk"
 	"ringbin/testcluster/testenv"
@@ -462,7 +463,13 @@ func (c *Cluster) WipeBlobs(i int) {
 	c.faults.addCall("WipeBlobs(%d)", i)
 	defer c.faults.muteCalls()()
 	c.Kill(i)
-	if err := c.dataFS(i).RemoveAll(filepath.Join(c.DataDir(i), "blobs")); err != nil {
+
+	// A single node refuses to start without the folder.
+	fs, dir := c.dataFS(i), filepath.Join(c.DataDir(i), "blobs")
+	if err := fs.RemoveAll(dir); err != nil {
+		c.tb.Fatal(err)
+	}
+	if err := durable.MkdirAll(fs, dir); err != nil {
 		c.tb.Fatal(err)
 	}
 }
