@@ -243,14 +243,17 @@ func (s *slowBody) Read(p []byte) (int, error) {
 	return s.r.Read(p)
 }
 
-// TestSlowUploadRenewsItsReceipts sends a body for longer than the owners'
+// TestSimSlowUploadRenewsItsReceipts sends a body for longer than the owners'
 // receipts are valid. The node asks the owners for new receipts and commits the
 // upload under the same Idempotency-Key.
-func TestSlowUploadRenewsItsReceipts(t *testing.T) {
+func TestSimSlowUploadRenewsItsReceipts(t *testing.T) {
 	testenv.Long(t)
-	testcluster.Parallel(t)
+	testcluster.Simulate(t, testenv.Seed(t), uploadSlowly)
+}
+
+func uploadSlowly(t *testing.T) { //nolint:thelper // the body of a test
 	c, key := startCollecting(t)
-	const grace = 3 * testGrace // new receipts are valid for a part of it, also on a slow machine
+	const grace = 3 * testGrace // new receipts are valid for a part of it
 	c.SetGrace(grace)
 	b := content(7, 200_000)
 	cid := storage.SumCID(b)

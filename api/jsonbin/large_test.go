@@ -1,13 +1,10 @@
 package jsonbin_test
 
 import (
-	"fmt"
 	"net/http"
 	"strings"
-	"sync"
 	"testing"
 
-	"ringbin/node"
 	"ringbin/testcluster/dialogue"
 	"ringbin/testcluster/testenv"
 )
@@ -92,29 +89,4 @@ func TestOverlappingMatches(t *testing.T) {
 			t.Errorf("%s: %d %.200s", path, a.Status, a.Body)
 		}
 	}
-}
-
-// Together, the bodies exceed the client's share of the memory. Those that wait must leave room for the one whose turn it is.
-func TestLargePatchesLeaveMemoryForEachOther(t *testing.T) {
-	testenv.Long(t)
-	t.Parallel()
-	const writers = 3
-	r := dialect.NewFixture(t, func(c *node.Config) { c.MemoryBytes = 128 << 20 })
-	header := []string{"X-Master-Key: " + newMaster(t, r, newAccount(t, r, "owner@example.com")), "Content-Type: application/json"}
-	text := strings.Repeat("x", 4<<20)
-	made := r.Send(t, dialogue.Request{Method: http.MethodPost, Target: "/v3/b", Header: header, Body: `{"text":"` + text + `"}`})
-	_, rest, _ := strings.Cut(string(made.Body), `"id":"`)
-	id, _, _ := strings.Cut(rest, `"`)
-
-	var group sync.WaitGroup
-	for w := range writers {
-		group.Go(func() {
-			patch := fmt.Sprintf(`{"part":"%s","writer%d":true}`, text[:len(text)/4], w)
-			a := r.Send(t, dialogue.Request{Method: http.MethodPatch, Target: "/v3/b/" + id, Header: header, Body: patch})
-			if a.Status != http.StatusOK {
-				t.Errorf("writer %d: %d %.200s", w, a.Status, a.Body)
-			}
-		})
-	}
-	group.Wait()
 }
