@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"ringbin/node"
 	"ringbin/testcluster"
@@ -18,7 +19,7 @@ import (
 // In virtual time, a patch reaches its time limit only if it is blocked.
 func TestSimLargePatchesLeaveMemoryForEachOther(t *testing.T) {
 	testenv.Long(t)
-	const writers = 3
+	const writers = 5
 	testcluster.Simulate(t, 1, func(t *testing.T) { //nolint:thelper // the body of a test
 		c := testcluster.Start(t, 1, testcluster.Options{Configure: func(_ int, cfg *node.Config) { cfg.MemoryBytes = 128 << 20 }})
 		header := map[string]string{"X-Master-Key": c.Key(testcluster.JSONBin).Secret, "Content-Type": "application/json"}
@@ -29,6 +30,7 @@ func TestSimLargePatchesLeaveMemoryForEachOther(t *testing.T) {
 			t.Fatalf("%v %d %.200s", err, a.Status, a.Body)
 		}
 
+		c.Sim().SlowDisk(0, time.Millisecond) // so that the patches overlap
 		var group sync.WaitGroup
 		for w := range writers {
 			group.Go(func() {
