@@ -220,8 +220,8 @@ func TestSimFaultsTakeEffect(t *testing.T) {
 		}
 
 		c.WipeBlobs(0)
-		if _, err := c.MachineFS(0).Stat(c.DataDir(0) + "/blobs"); err == nil {
-			t.Error("WipeBlobs has left the blobs")
+		if left, err := c.MachineFS(0).List(c.DataDir(0) + "/blobs"); err != nil || len(left) > 0 {
+			t.Errorf("WipeBlobs has left %q: %v", left, err)
 		}
 	})
 }
