@@ -142,7 +142,7 @@ func (r *Raft) queryTerm(ctx context.Context, id storage.NodeID) (uint64, error)
 	c.mu.Lock()
 	round := c.rounds[id]
 	if round == nil {
-		round = NewSharedRound(&r.wg, rpcTimeout, func(context.Context) (uint64, error) { return r.sendHeartbeat(id) })
+		round = NewSharedRound(r.wg.Go, rpcTimeout, func(context.Context) (uint64, error) { return r.sendHeartbeat(id) })
 		if c.rounds == nil {
 			c.rounds = map[storage.NodeID]*SharedRound[uint64]{}
 		}

@@ -15,7 +15,7 @@ var errAbandoned = errors.New("the question was abandoned: the leader changed")
 type SharedRound[T any] struct {
 	ask     func(ctx context.Context) (T, error)
 	timeout time.Duration
-	wg      *sync.WaitGroup // counts the goroutine that calls ask
+	start   func(func()) // starts the goroutine that calls ask
 
 	mu      sync.Mutex // protects the fields below
 	next    *round[T]
@@ -30,9 +30,9 @@ type round[T any] struct {
 }
 
 // NewSharedRound returns a SharedRound that sends each request by calling the function `ask`, with
-// the given timeout. The goroutine that calls `ask` is added to wg.
-func NewSharedRound[T any](wg *sync.WaitGroup, timeout time.Duration, ask func(ctx context.Context) (T, error)) *SharedRound[T] {
-	return &SharedRound[T]{ask: ask, timeout: timeout, wg: wg}
+// the given timeout. The function `start` starts the goroutine that calls `ask`, and owns it.
+func NewSharedRound[T any](start func(func()), timeout time.Duration, ask func(ctx context.Context) (T, error)) *SharedRound[T] {
+	return &SharedRound[T]{ask: ask, timeout: timeout, start: start}
 }
 
 // Get returns the answer to a request that started after Get was called.
@@ -45,7 +45,7 @@ func (s *SharedRound[T]) Get(ctx context.Context) (T, error) {
 	}
 	if !s.running {
 		s.running = true
-		s.wg.Go(s.sendWhileCallersWait)
+		s.start(s.sendWhileCallersWait)
 	}
 	s.mu.Unlock()
 	select {

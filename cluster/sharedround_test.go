@@ -18,7 +18,7 @@ func TestSharedRoundIsNewerThanItsReaders(t *testing.T) {
 		var owner sync.WaitGroup
 		var asked atomic.Int64
 		release := make(chan struct{})
-		s := NewSharedRound(&owner, time.Minute, func(context.Context) (int64, error) {
+		s := NewSharedRound(owner.Go, time.Minute, func(context.Context) (int64, error) {
 			n := asked.Add(1)
 			<-release
 			return n, nil
@@ -54,7 +54,7 @@ func TestAbandonedRound(t *testing.T) {
 		var owner sync.WaitGroup
 		var silent atomic.Bool
 		silent.Store(true)
-		s := NewSharedRound(&owner, time.Minute, func(ctx context.Context) (int64, error) {
+		s := NewSharedRound(owner.Go, time.Minute, func(ctx context.Context) (int64, error) {
 			if silent.Load() {
 				<-ctx.Done()
 				return 0, context.Cause(ctx)

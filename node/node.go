@@ -77,6 +77,7 @@ import (
 	"ringbin/storage/replica"
 	"ringbin/storage/table"
 	"ringbin/storage/watch"
+	"ringbin/storage/workers"
 )
 
 // Node is one running member of a cluster. It opens, connects and closes the parts that do the work.
@@ -146,7 +147,7 @@ type Node struct {
 	stop         context.CancelCauseFunc
 	closing      context.Context // ends when Close begins
 	beginClosing context.CancelFunc
-	wg           sync.WaitGroup
+	wg           workers.Group
 	closeOnce    sync.Once
 	closeErr     error
 }

@@ -11,6 +11,7 @@ import (
 	"ringbin/storage/gather"
 	"ringbin/storage/progress"
 	"ringbin/storage/timing"
+	"ringbin/storage/workers"
 )
 
 // Limits and times of bundles. A bundle is several small blobs that are sent to one owner in one call.
@@ -56,7 +57,7 @@ func (r *Replicator) putBundled(ctx context.Context, p *put, body io.Reader) ([]
 // pass the gate together. If a bundle is being sent to a node, their blobs for that node go into the next one.
 type bundles struct {
 	ctx     context.Context // the lifetime of the Replicator, because a bundle serves several requests
-	wg      *sync.WaitGroup
+	wg      *workers.Group
 	gate    *gather.Gate[[]parcel] // of each upload
 	deliver func(ctx context.Context, to storage.NodeID, blobs []storage.VerifiedBlob) ([]storage.PutReply, error)
 
@@ -195,7 +196,7 @@ func (b *bundles) startStallTimer(l *ownerQueue) (answered func()) {
 	patience := time.AfterFunc(bundlePatience, func() {
 		b.mu.Lock()
 		defer b.mu.Unlock()
-		if !done { // the sending goroutine still counts in b.wg, so adding another one is safe
+		if !done { // the sending goroutine still counts in b.wg, so Close also waits for another one
 			late = true
 			l.late++
 			b.startSender(l)

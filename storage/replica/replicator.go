@@ -10,6 +10,7 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/blob"
 	"ringbin/storage/gather"
+	"ringbin/storage/workers"
 )
 
 // Options configure a Replicator.
@@ -56,7 +57,7 @@ type Replicator struct {
 	// Transfers that continue after their request has returned, and the context that cancels them.
 	ctx        context.Context // the lifetime of transfers that continue after their put has returned
 	cancel     context.CancelFunc
-	wg         sync.WaitGroup
+	wg         workers.Group
 	stragglers chan struct{}
 	bundles    bundles
 	late       lateOwners

@@ -1,7 +1,6 @@
 package consensus
 
 import (
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/meta"
+	"ringbin/storage/workers"
 	"ringbin/testcluster/wait"
 )
 
@@ -36,7 +36,7 @@ func newTestParts(t *testing.T) *testParts {
 	v, raft := viewtest.NewWithRaft(t)
 	p := &testParts{view: v, group: raft}
 
-	var wg sync.WaitGroup
+	var wg workers.Group
 	t.Cleanup(wg.Wait)
 	p.relay = NewRelay(v, nil, 1)
 	p.reads = NewReadBarrier(v, nil, p.relay, &wg)

@@ -16,6 +16,7 @@ import (
 	"ringbin/node/service/state"
 	"ringbin/storage"
 	"ringbin/storage/timing"
+	"ringbin/storage/workers"
 )
 
 // readIndexTimeout is the timeout of one request for the read index: the index of the
@@ -43,10 +44,10 @@ type ReadBarrier struct {
 }
 
 // NewReadBarrier returns a ReadBarrier whose requests run in goroutines of wg.
-func NewReadBarrier(view *localview.View, peers *peer.Client, relay *Relay, wg *sync.WaitGroup) *ReadBarrier {
+func NewReadBarrier(view *localview.View, peers *peer.Client, relay *Relay, wg *workers.Group) *ReadBarrier {
 	b := &ReadBarrier{view: view, peers: peers, relay: relay, ticked: make(chan struct{})}
-	b.ownReads = cluster.NewSharedRound(wg, readIndexTimeout, b.requestReadIndex)
-	b.leaderReads = cluster.NewSharedRound(wg, readIndexTimeout, b.confirmReadIndex)
+	b.ownReads = cluster.NewSharedRound(wg.Go, readIndexTimeout, b.requestReadIndex)
+	b.leaderReads = cluster.NewSharedRound(wg.Go, readIndexTimeout, b.confirmReadIndex)
 	return b
 }
 

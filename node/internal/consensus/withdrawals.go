@@ -11,6 +11,7 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/meta"
 	"ringbin/storage/timing"
+	"ringbin/storage/workers"
 )
 
 const (
@@ -29,7 +30,7 @@ type Withdrawals struct {
 	reads    *ReadBarrier
 	patience time.Duration
 	lifetime context.Context // the node's: a client that disconnects must not cancel an announcement
-	wg       *sync.WaitGroup
+	wg       *workers.Group
 
 	required atomic.Uint64 // the highest index that another member has announced
 
@@ -41,7 +42,7 @@ type Withdrawals struct {
 
 // NewWithdrawals wraps a log. Its retries run in goroutines of wg until `lifetime` ends.
 func NewWithdrawals(
-	lifetime context.Context, log state.Log, reads *ReadBarrier, multiplier int, wg *sync.WaitGroup,
+	lifetime context.Context, log state.Log, reads *ReadBarrier, multiplier int, wg *workers.Group,
 ) *Withdrawals {
 	return &Withdrawals{
 		Log:      log,

@@ -2,7 +2,6 @@
 package partstest
 
 import (
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -26,6 +25,7 @@ import (
 	"ringbin/storage"
 	"ringbin/storage/blob"
 	"ringbin/storage/replica"
+	"ringbin/storage/workers"
 )
 
 // Parts are the parts of a node named "first". Only Raft and the proposer run, so each test drives what it checks.
@@ -64,7 +64,7 @@ func New(t *testing.T) *Parts {
 	})
 	peers := p.Addresses.Peers()
 
-	var wg sync.WaitGroup
+	var wg workers.Group
 	t.Cleanup(wg.Wait)
 	p.Relay = consensus.NewRelay(v, peers, 1)
 	p.Reads = consensus.NewReadBarrier(v, peers, p.Relay, &wg)
