@@ -26,6 +26,9 @@ func (h history) has(l Listed) bool {
 }
 
 func (h history) String() string {
+	if !h.first.Before(h.last) { // one snapshot, whose two dates differ
+		return fmt.Sprintf("--at %v (backed up at %s)", h.end, h.last.Format(time.RFC3339))
+	}
 	return fmt.Sprintf("--at %v (backed up from %s to %s)", h.end, h.first.Format(time.RFC3339), h.last.Format(time.RFC3339))
 }
 

@@ -116,3 +116,14 @@ func TestCloneIsNotTheLatest(t *testing.T) {
 		}
 	})
 }
+
+func TestOneSnapshotHasOneDate(t *testing.T) {
+	t.Parallel()
+	written := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+	only := Listed{Manifest: Manifest{Name: "only", Index: 7, Time: written, LogTime: written, Created: written.Add(time.Minute)}}
+
+	got := newTimeline(catalog{only}, logs{}).histories()[0].String()
+	if !strings.HasSuffix(got, "(backed up at 2026-01-02T03:04:05Z)") {
+		t.Error(got)
+	}
+}
