@@ -1,6 +1,10 @@
 package optionfile
 
 import (
+	"errors"
+	"fmt"
+	"io/fs"
+
 	"ringbin/cluster"
 	"ringbin/storage"
 )
@@ -12,7 +16,11 @@ func LoadClusterSecret(secret []byte, path string) (*cluster.Trust, error) {
 	}
 	if len(secret) == 0 && path != "" {
 		var err error
-		if secret, err = ReadBytes(path, sizeMax); err != nil {
+		secret, err = ReadBytes(path, sizeMax)
+		if errors.Is(err, fs.ErrNotExist) {
+			err = fmt.Errorf(`%w: check the path, or copy the file from a node or from your backup. Only for a new cluster, create it with "ringbin secret -o FILE"`, err)
+		}
+		if err != nil {
 			return nil, invalid("cluster-secret-file: ", err)
 		}
 	}
