@@ -168,6 +168,12 @@ func (c *Client) ReadIndex(ctx context.Context, to storage.NodeID, q ReadIndexRe
 	return callControlRPC[ReadIndexReply](ctx, c.byID, string(to), pathReadIndex, controlTimeout, q)
 }
 
+// ConfirmQuorumAt returns nil if a quorum of voters confirms the leader of the node at an address during the call.
+func (c *Client) ConfirmQuorumAt(ctx context.Context, addr string) error {
+	_, err := callControlRPC[ReadIndexReply](ctx, c.byAddr, addr, pathReadIndex, controlTimeout, ReadIndexRequest{Forward: true})
+	return err
+}
+
 // Term asks a node for its current term.
 func (c *Client) Term(ctx context.Context, to storage.NodeID) (uint64, error) {
 	return callControlRPC[uint64](ctx, c.byID, string(to), pathTerm, controlTimeout, nil)

@@ -216,7 +216,8 @@ func (rep *RejoinReport) askMembers(ctx context.Context, o RejoinOptions, addrs 
 			failure = fmt.Errorf("%s has another cluster secret", addr)
 		case err != nil:
 			failure = err
-		case rep.isDispensableFor(status):
+		case !rep.isDispensableFor(status):
+		case status.Removed || peers.ConfirmQuorumAt(ctx, addr) == nil: // a leader needs seconds to notice that it has no quorum
 			rep.Confirmed, rep.recoveredAt = addr, status.EpochIndex
 			return nil
 		}
@@ -271,7 +272,7 @@ func (rep *RejoinReport) Refusal() error {
 	switch {
 	case rep.LeftOut > 0:
 		return refuse("the cluster was recovered from another node, and lacks %d later writes that this node has. "+
-			`To keep them, stop the recovered node, run "ringbin cluster recover" here, and rejoin that node instead. %s`, rep.LeftOut, orForce)
+			`To keep them, stop the recovered node, run "ringbin cluster recover" here, and rejoin that node with --force, which discards the writes since its recovery. %s`, rep.LeftOut, orForce)
 	case rep.Cluster == "" || rep.Removed || isUnused || livesElsewhere:
 		return nil
 	case len(rep.Others) == 0:
