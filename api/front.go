@@ -45,8 +45,8 @@ type front struct {
 	// isQuick reports whether a request is answered at once from memory, like a health check. Such requests
 	// bypass the semaphore f.places, which limits concurrent requests. If isQuick is nil, no request bypasses it.
 	isQuick func(*http.Request) bool
-	// awaitFloor delays a request until the node may serve it. Every port has it.
-	awaitFloor func(*http.Request) error
+	// gate delays a request until the node may serve it, or refuses it. Every port has it.
+	gate func(*http.Request) error
 	// enter limits how many requests one account or one client address may have open. If it is nil, as
 	// on the admin port, there is no such limit.
 	enter   func(*http.Request) (with *http.Request, leave func(), err error)
@@ -65,7 +65,7 @@ func newFront(s *node.Service, next http.Handler, render web.ErrorFunc) *front {
 	return &front{
 		next: next, render: render, logger: httpserver.SanitizingLogger(s.Logger()), numbers: newRequestMetrics(s.Metrics()), slots: make(chan struct{}, requestsMax),
 		linger: web.NewLinger(s.Closing()), onPanic: s.Recovered, audit: newAuditLines(s), history: &history{s: s, bulk: map[string]time.Time{}},
-		plainHTTP: s.Config().PlainHTTP, awaitFloor: floorGate(s), nodeID: []string{string(s.NodeID())}, memberName: s.MemberName,
+		plainHTTP: s.Config().PlainHTTP, gate: requestGate(s), nodeID: []string{string(s.NodeID())}, memberName: s.MemberName,
 	}
 }
 
@@ -131,7 +131,7 @@ func escapeSemicolons(u *url.URL) *url.URL {
 
 // admit decides whether the node serves a request now. The caller calls `leave` when it has done so.
 func (f *front) admit(r *http.Request) (with *http.Request, leave func(), err error) {
-	if err := f.awaitFloor(r); err != nil {
+	if err := f.gate(r); err != nil {
 		return r, nil, err
 	}
 	return f.acquireSlots(r)
@@ -160,16 +160,25 @@ func (f *front) acquireSlots(r *http.Request) (with *http.Request, leave func(),
 	return with, func() { own(); free() }, nil
 }
 
-// floorGate returns [front.awaitFloor]. Health checks and the cluster's status pass, because they explain why the node
+// requestGate returns [front.gate]. Health checks and the cluster's status pass, because they explain why the node
 // waits.
-func floorGate(s *node.Service) func(*http.Request) error {
+func requestGate(s *node.Service) func(*http.Request) error {
 	return func(r *http.Request) error {
 		isReport := isGetOrHead(r) && (isHealthPath(r.URL.Path) || r.URL.Path == "/api/admin/cluster")
 		if isMinIOHealth(r) || isReport && !isS3Request(r, s.Config().S3Domain) {
 			return nil
 		}
+		if !isGetOrHead(r) && s.IsInWrongCluster() {
+			return errWrongCluster
+		}
 		return s.AwaitFloor(r.Context())
 	}
+}
+
+// errWrongCluster protects the clients that ignore readiness, whose writes the other nodes in --join would never see.
+var errWrongCluster = &storage.Error{
+	Op: "api.requestGate", Kind: storage.KindUnavailable, Code: errcode.WrongCluster,
+	Text: "This node accepts no writes, because it belongs to another cluster than the nodes that it should join. Its operator must correct that",
 }
 
 var errOverloaded = &storage.Error{Op: "api.acquireSlots", Kind: storage.KindUnavailable, Code: errcode.Overloaded}

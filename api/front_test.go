@@ -57,7 +57,7 @@ func testFront(t *testing.T) (*front, *web.Router, *journal) {
 		next: rt, render: hashbin.WriteError, logger: slog.New(slog.NewJSONHandler(log, nil)),
 		numbers: newRequestMetrics(prometheus.NewRegistry()), slots: make(chan struct{}, 1),
 		linger: web.NewLinger(t.Context()), onPanic: func(any, []byte) {},
-		awaitFloor: func(*http.Request) error { return nil },
+		gate: func(*http.Request) error { return nil },
 	}, rt, log
 }
 

@@ -72,6 +72,8 @@ type HelloReply struct {
 	// Alive lists the members that seem alive to this node, with the addresses at which it reaches
 	// them. The node that sent the hello may be among them.
 	Alive []Candidate `cbor:"7,keyasint,omitempty"`
+	// Removed is set if this node's cluster has removed the node that sent the hello.
+	Removed bool `cbor:"8,keyasint,omitempty"`
 }
 
 // FormOptions configure a Formation.

@@ -124,7 +124,7 @@ func TestWrongCluster(t *testing.T) {
 
 	n, stop := tried.start(other.cfg.RPC, tried.cfg.RPC)
 	waitServing(t, n)
-	if n.Service().Ready() {
+	if n.Service().Ready() || !n.Service().IsInWrongCluster() {
 		t.Error("ready, although --join names another cluster")
 	}
 	waitUntil(t, "wrong_cluster in health", func() bool { return hasReason(n, "wrong_cluster") })
@@ -135,7 +135,7 @@ func TestWrongCluster(t *testing.T) {
 	old, stopOld := upgraded.start(other.cfg.RPC, upgraded.cfg.RPC)
 	waitServing(t, old)
 	waitUntil(t, "join_foreign in health", func() bool { return hasReason(old, "join_foreign") })
-	if h := old.Service().Health(); !h.Ready || !old.Service().Ready() {
+	if h := old.Service().Health(); !h.Ready || !old.Service().Ready() || old.Service().IsInWrongCluster() {
 		t.Errorf("it was ready before the upgrade: %+v", h)
 	}
 

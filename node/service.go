@@ -198,6 +198,9 @@ func (s *Service) Health() health.Health {
 // entries and can commit new ones. See also [Service.CanWrite].
 func (s *Service) Ready() bool { return s.n.monitor.IsReady() }
 
+// IsInWrongCluster reports whether the node is not ready because its --join addresses belong to another cluster.
+func (s *Service) IsInWrongCluster() bool { return s.n.addresses.IsInWrongCluster() }
+
 // CanWrite reports whether the node is ready and can store any upload. Ready does not require the latter, because a
 // load balancer would then drop all nodes of a cluster that still serves reads and deletes.
 func (s *Service) CanWrite() bool {

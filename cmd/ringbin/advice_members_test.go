@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"os"
@@ -178,7 +179,8 @@ var memberAdviceCases = []adviceCase{
 			o.run("cluster recover", "DIR", o.DataDir(0))
 			o.Restart(0)
 			o.WaitReady()
-			o.run("cluster rejoin", "DIR", o.DataDir(1))
+			o.write(o.secretFile(1), string(o.Config(1).Secret)) // on a packaged node, the command finds that file by itself
+			o.cli(append(o.quoted("cluster rejoin", "DIR", o.DataDir(1)), "--cluster-secret-file", o.secretFile(1))...)
 			o.Restart(1)
 		},
 	},
@@ -206,7 +208,12 @@ var memberAdviceCases = []adviceCase{
 			o.foundOtherCluster(1)
 			o.restartWith(0, func(c *node.Config) { c.Join = []string{o.Config(1).RPC} })
 		},
-		follow: func(o *operator) { o.removeFromJoin(1) },
+		follow: func(o *operator) {
+			if _, err := o.try("settings", "set", "single_node_ok=true"); !strings.Contains(fmt.Sprint(err), "accepts no writes") {
+				o.t.Fatalf("a write in the wrong cluster: %v", err)
+			}
+			o.removeFromJoin(1)
+		},
 	},
 	{
 		code: health.CodeWrongCluster, name: "giving up one", options: oneSpareNode, realTime: true,

@@ -321,7 +321,7 @@ var clusterAdvice = []reasonInfo{
 	{
 		code: CodeForeignJoin, severity: SeverityWarning,
 		meaning: "The node serves, but some addresses in its --join belong to nodes of another cluster. If its data directory were wiped, it could end up there.",
-		do:      "Remove the named addresses from --join, and restart the node.",
+		do:      "Remove the named addresses from --join, and restart the node. If both clusters were recovered from one, stop the one that you do not need, because clients may write to both.",
 	},
 	{
 		code: CodeUpgrade, severity: SeverityWarning,

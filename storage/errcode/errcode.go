@@ -223,5 +223,6 @@ const (
 	VersionNotFound       = "version_not_found" // of a bin
 	VersionsMissing       = "versions_missing"  // a bin cannot be restored before its versions
 	WouldPublish          = "would_publish"     // the change would make an object public
+	WrongCluster          = "wrong_cluster"     // the --join addresses belong to another cluster
 	XLBinNotFound         = "xl_bin_not_found"
 )

@@ -54,6 +54,33 @@ func TestAddressBookRefusesCopy(t *testing.T) {
 	}
 }
 
+func TestRecoveredNodeRefusesToStartBesideRival(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		hasRemovedUs, hasPeers, wantRefusal bool
+	}{
+		"rival":                  {hasRemovedUs: true, wantRefusal: true},
+		"former member":          {},
+		"rival of a new cluster": {hasRemovedUs: true, hasPeers: true},
+	} {
+		v, _ := viewtest.New(t)
+		viewtest.Must(t, v.Dir.UpdateIdentity(func(id *datadir.Identity) {
+			id.Cluster, id.Removed = "c", []storage.NodeID{"other"}
+			if c.hasPeers {
+				id.Peers = map[storage.NodeID]string{"peer": "127.0.0.1:2"}
+			}
+		}))
+
+		ab := newTestAddressBook(t, v)
+		ab.recordHello("127.0.0.1:1", cluster.HelloReply{
+			Self: cluster.Candidate{ID: "other"}, ClusterID: "c", Run: cluster.ProcessRun{Since: 1}, Removed: c.hasRemovedUs,
+		})
+		if err := ab.MarkInConsensus(t.Context()); (err != nil) != c.wantRefusal {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
 // newTestAddressBook returns an address book for ports on the loopback interface.
 func newTestAddressBook(t *testing.T, v *localview.View) *Book {
 	t.Helper()

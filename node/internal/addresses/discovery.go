@@ -42,10 +42,14 @@ type discovery struct {
 	nonce uint64       // identifies this process
 	since atomic.Int64 // when this process began to take part in consensus, in Unix milliseconds; 0: not yet
 
+	isInWrongCluster atomic.Bool // the last check of the --join addresses has made this node unready
+
 	mu sync.Mutex // protects the fields below
 	// original is the address of another process that uses this node's id and started before this one.
 	// It is "" if none was found.
-	original   string
+	original string
+	// rival is the address of a node that was recovered separately from this one, or "". See [Book.isRival].
+	rival      string
 	joinLogged time.Time // when this node last logged a warning about --join
 	// clusters maps --join addresses to the id of the cluster that answered last;
 	// "" is a node without one. Addresses of this node are left out.
@@ -104,6 +108,11 @@ func (ab *Book) recordHello(addr string, r cluster.HelloReply) {
 		return // the other process may run on a copied data directory, and be about to stop
 	}
 
+	if ab.isRival(r) {
+		ab.recordRival(addr, r)
+		return
+	}
+
 	ab.hints.markReachable(r.Self.ID, addr)
 	if ab.own.isJoinAddress(addr) {
 		d.recordCluster(addr, r.ClusterID)
@@ -146,6 +155,7 @@ func (ab *Book) ReplyToHello(ctx context.Context, q cluster.HelloRequest) cluste
 	reply := ab.former.ReplyToHello(q)
 	reply.Run = ab.discovery.processRun()
 	reply.Alive = ab.aliveMembers()
+	reply.Removed = ab.view.WasRemoved(q.From.ID)
 	ab.recordLocalIPOfCall(ctx)
 	id, ok := peer.CallingNode(ctx)
 	switch {
@@ -208,9 +218,12 @@ func (ab *Book) CheckNotACopy() error {
 }
 
 // MarkInConsensus records that this process takes part in consensus from now on. It returns an error if
-// the data directory is a copy of a running node's, because that node's id would then vote twice.
+// the data directory is a copy of a running node's, because that node's id would then vote twice, or if a rival runs.
 func (ab *Book) MarkInConsensus(ctx context.Context) error {
 	if err := ab.CheckNotACopy(); err != nil {
+		return err
+	}
+	if err := ab.checkNoRivalRuns(); err != nil {
 		return err
 	}
 	ab.discovery.since.Store(time.Now().UnixMilli())
@@ -310,8 +323,14 @@ func (ab *Book) checkJoinList(ctx context.Context) {
 	case wrong && id.WrongJoin != line:
 		ab.saveJoinList(func(r *datadir.Identity) { r.WrongJoin = line })
 	}
+
+	_, unready := ab.WrongClusterReasons()
+	ab.discovery.isInWrongCluster.Store(unready)
 	ab.logWrongCluster(ctx, id.Cluster)
 }
+
+// IsInWrongCluster is a cheap form of [Book.WrongClusterReasons], which reports only whether the node is unready.
+func (ab *Book) IsInWrongCluster() bool { return ab.discovery.isInWrongCluster.Load() }
 
 // logWrongCluster logs at intervals that --join leads to another cluster, if it does.
 func (ab *Book) logWrongCluster(ctx context.Context, ownCluster string) {
