@@ -155,7 +155,9 @@ func (ab *Book) ReplyToHello(ctx context.Context, q cluster.HelloRequest) cluste
 	reply := ab.former.ReplyToHello(q)
 	reply.Run = ab.discovery.processRun()
 	reply.Alive = ab.aliveMembers()
-	reply.Removed = ab.view.WasRemoved(q.From.ID)
+	if reply.Run.Since != 0 { // a start that fails closes the metadata without waiting for this call
+		reply.Removed = ab.view.WasRemoved(q.From.ID)
+	}
 	ab.recordLocalIPOfCall(ctx)
 	id, ok := peer.CallingNode(ctx)
 	switch {
