@@ -300,7 +300,8 @@ func (r retention) isDue(oldest time.Duration) bool {
 	return r.keep == 0 || oldest > r.keep+r.keep/keepSlack
 }
 
-// rivalKeptFor is how long the operator has to notice that a copy of a node, and not a rollback, has made the newest backup.
+// rivalKeptFor is how long the operator has to notice that a copy of a node, and not a rollback, has made the newest backup,
+// or that a recovery has left out writes.
 const rivalKeptFor = 7 * 24 * time.Hour
 
 // recentRivals returns the backups that the run of a stale clone must not remove, whatever the retention period.
@@ -333,8 +334,7 @@ func (b *backup) recentlyDisplaced(c catalog, all logs) (displaced catalog) {
 
 	for _, h := range others {
 		end := h.end.base
-		isSameEpoch := end.Cluster == first.Cluster && end.Epoch == first.Epoch
-		if isSameEpoch && h.end.index > first.Index {
+		if end.Cluster == first.Cluster && h.end.index > first.Index {
 			displaced = append(displaced, end)
 		}
 	}

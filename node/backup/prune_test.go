@@ -203,7 +203,7 @@ func TestRecentRivals(t *testing.T) {
 		"displaced too long ago":          {21, long, week + 1, same, false},
 		"continued":                       {20, long, week, same, false},
 		"displaced by an adoption":        {21, long, week, foreign, false},
-		"displaced by a recovery":         {21, long, week, func(l *Listed) { l.Epoch-- }, false},
+		"displaced by a recovery":         {21, long, week, func(l *Listed) { l.Epoch-- }, true},
 		"further":                         {31, week, long, same, true},
 		"as far":                          {30, week, long, same, false},
 		"further, but old":                {31, week + 1, long, same, false},
