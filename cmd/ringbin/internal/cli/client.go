@@ -41,6 +41,11 @@ type ClientOptions struct {
 
 	OnCommandLine map[string]bool // the flags that were typed; see WithTypedFlags
 
+	// ReachesOtherSite is set by a command whose URLs are meant to lead to another cluster than that of its data directory.
+	ReachesOtherSite bool
+	clusterCheck     sync.Once // sets clusterErr
+	clusterErr       error
+
 	URLs    []string
 	CAFile  string
 	Timeout time.Duration
@@ -132,7 +137,20 @@ func (o *ClientOptions) SetRunWithClient(connect func() (*client.Client, error),
 }
 
 // Client returns a client with the API key, if there is one.
-func (o *ClientOptions) Client() (*client.Client, error) { return o.ClientForURLs(o.URLs) }
+func (o *ClientOptions) Client() (*client.Client, error) {
+	c, err := o.ClientForURLs(o.URLs)
+	if err != nil {
+		return nil, err
+	}
+
+	if !o.ReachesOtherSite {
+		o.clusterCheck.Do(func() { o.clusterErr = checkSameClusterAsConfig(o.Cmd, c) })
+	}
+	if o.clusterErr != nil {
+		return nil, o.clusterErr
+	}
+	return c, nil
+}
 
 // Progress returns the command's progress display. The client prints its notices above the progress bars.
 func (o *ClientOptions) Progress() *Progress {

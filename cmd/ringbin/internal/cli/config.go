@@ -117,7 +117,7 @@ func MergeOptions(cmd *cobra.Command) error {
 		if file, err = ReadConfigFile(path); err != nil {
 			return fmt.Errorf("config %s: %w", path, err)
 		}
-		cmd.SetContext(context.WithValue(cmd.Context(), givenConfigKey{}, NodeConfig{Path: path, Options: file}))
+		cmd.SetContext(context.WithValue(cmd.Context(), givenConfigKey{}, NodeConfig{Path: path, Options: file, isURLTyped: cmd.Flags().Changed("url")}))
 	}
 
 	if err := ApplyEnvAndConfig(cmd, file, os.LookupEnv); err != nil {

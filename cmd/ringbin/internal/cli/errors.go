@@ -94,7 +94,7 @@ func variableOverridesConfigURL(cmd *cobra.Command) bool {
 	config, _ := GivenConfig(cmd)
 	namesNode := config.Options["data-dir"] != nil || config.Options["url"] != nil
 	variable := os.Getenv(EnvName("url"))
-	return namesNode && variable != "" && strings.Join(listOption(cmd, "url"), ",") == variable
+	return namesNode && !config.isURLTyped && variable != "" && strings.Join(listOption(cmd, "url"), ",") == variable
 }
 
 // explainSecretMismatch explains an HTTP 401. If the rejected token was derived from a cluster secret, it

@@ -28,6 +28,8 @@ const PackagedConfig = "/etc/ringbin/ringbin.toml"
 type NodeConfig struct {
 	Path    string
 	Options map[string]any
+
+	isURLTyped bool // --url is on the command line; only for the file of --config
 }
 
 // Keys of a command's context.

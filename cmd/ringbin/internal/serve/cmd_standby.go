@@ -146,6 +146,7 @@ func runStandbyFollow(cmd *cobra.Command, o standby.FollowOptions, admin string)
 
 // clientOfPrimary returns a client that logs why it waits, instead of advising the user to start a node.
 func clientOfPrimary(o *cli.ClientOptions, logger *slog.Logger) (*client.Client, error) {
+	o.ReachesOtherSite = true
 	c, err := o.OperatorClient()
 	if err != nil {
 		return nil, err
