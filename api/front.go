@@ -168,17 +168,18 @@ func requestGate(s *node.Service) func(*http.Request) error {
 		if isMinIOHealth(r) || isReport && !isS3Request(r, s.Config().S3Domain) {
 			return nil
 		}
-		if !isGetOrHead(r) && s.IsInWrongCluster() {
+		if s.IsInWrongCluster() {
 			return errWrongCluster
 		}
 		return s.AwaitFloor(r.Context())
 	}
 }
 
-// errWrongCluster protects the clients that ignore readiness, whose writes the other nodes in --join would never see.
+// errWrongCluster protects the clients that ignore readiness. The node may have old data and revoked keys, and the nodes in
+// --join would never see its writes.
 var errWrongCluster = &storage.Error{
 	Op: "api.requestGate", Kind: storage.KindUnavailable, Code: errcode.WrongCluster,
-	Text: "This node accepts no writes, because it belongs to another cluster than the nodes that it should join. Its operator must correct that",
+	Text: "This node serves no requests, because it belongs to another cluster than the nodes that it should join. Its operator must correct that",
 }
 
 var errOverloaded = &storage.Error{Op: "api.acquireSlots", Kind: storage.KindUnavailable, Code: errcode.Overloaded}

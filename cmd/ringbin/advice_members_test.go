@@ -209,8 +209,8 @@ var memberAdviceCases = []adviceCase{
 			o.restartWith(0, func(c *node.Config) { c.Join = []string{o.Config(1).RPC} })
 		},
 		follow: func(o *operator) {
-			if _, err := o.try("settings", "set", "single_node_ok=true"); !strings.Contains(fmt.Sprint(err), "accepts no writes") {
-				o.t.Fatalf("a write in the wrong cluster: %v", err)
+			if _, err := o.try("settings", "get", "copies"); !strings.Contains(fmt.Sprint(err), "serves no requests") {
+				o.t.Fatalf("a request in the wrong cluster: %v", err)
 			}
 			o.removeFromJoin(1)
 		},
