@@ -57,7 +57,7 @@ func (d *directory) open(_ context.Context, name string) (io.ReadCloser, error) 
 func (d *directory) put(_ context.Context, name string, body io.Reader, _ int64) error {
 	tmp := d.localPath(tmpDir + "/" + rand.Text())
 	if err := d.writeAndRename(tmp, d.localPath(name), body); err != nil {
-		_ = os.Remove(tmp) // withWriteLock removes the whole folder later
+		_ = os.Remove(tmp) // withWriteLock tries again later
 		return d.writeError("backup.put", err)
 	}
 	d.touch(name)

@@ -78,8 +78,36 @@ func (d *directory) removeUnfinishedFiles() error {
 	if alone, err := readers.TryLock(); err == nil && !alone {
 		return nil
 	}
-	err := d.fs.RemoveAll(d.localPath(tmpDir))
+	err := d.removeScratchFiles()
 	return errors.Join(d.writeError("backup.removeUnfinishedFiles", err), readers.Close())
+}
+
+// removeScratchFiles removes tmpDir, except for what a user has put there.
+func (d *directory) removeScratchFiles() error {
+	names, err := d.fs.List(d.localPath(tmpDir))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+
+	hasForeignFiles := false
+	for _, name := range names {
+		path := tmpDir + "/" + name
+		if !scratchName.MatchString(path) {
+			hasForeignFiles = true
+			continue
+		}
+		if err := d.fs.RemoveAll(d.localPath(path)); err != nil {
+			return err
+		}
+	}
+
+	if hasForeignFiles {
+		return nil
+	}
+	return d.fs.RemoveAll(d.localPath(tmpDir))
 }
 
 // withPruningPostponed is withReadLock for a process that must not continue without the lock.

@@ -67,3 +67,23 @@ func TestOwnFilesAreReplaced(t *testing.T) {
 		}
 	}
 }
+
+func TestLaterFilesInTmpAreKept(t *testing.T) {
+	t.Parallel()
+	o := CreateOptions{Dir: t.TempDir(), Source: sourceAt(t, 10, 0)}
+	if _, err := Create(t.Context(), o); err != nil {
+		t.Fatal(err)
+	}
+	foreign := writeInto(t, o.Dir, "tmp/drafts/letter.txt", "Hello")
+	unfinished := writeInto(t, o.Dir, "tmp/"+strings.Repeat("A", 26), "an interrupted run")
+
+	if _, err := Create(t.Context(), o); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(foreign); err != nil {
+		t.Errorf("the user's file: %v", err)
+	}
+	if _, err := os.Stat(unfinished); err == nil {
+		t.Error("the unfinished file is left")
+	}
+}
