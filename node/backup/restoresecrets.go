@@ -55,6 +55,7 @@ func (o RestoreOptions) missingSecretError(items string, needed SecretNumbers) e
 		why = fmt.Sprintf("and the given secret is unusable (%s)", ErrorMessage(err))
 	}
 	text := fmt.Sprintf("the backup's %s need %v, %s: specify the secret file from the time of the backup with --cluster-secret-file. "+
+		"If the nodes once ran with a wrong secret, add that as a second line with the number 0. "+
 		"If that secret is lost, --allow-lost-secret restores everything else", items, needed, why)
 	return &storage.Error{Op: "backup.missingSecretError", Kind: storage.KindUnauthenticated, Text: text}
 }
