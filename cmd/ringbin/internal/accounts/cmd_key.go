@@ -181,12 +181,18 @@ func dateOrNever(t *time.Time) string {
 	return t.Format(time.DateOnly)
 }
 
-// splitKeyOperands reads the operands "[ACCOUNT] ID".
-func splitKeyOperands(args []string) (account, id string) {
-	if len(args) == 1 {
-		return "", args[0]
+// splitKeyOperands reads the operands "[ACCOUNT] ID". It refuses a secret as the ID, which would be sent in a URL.
+func splitKeyOperands(args []string) (account, id string, err error) {
+	id = args[len(args)-1]
+	if len(args) > 1 {
+		account = args[0]
 	}
-	return args[0], args[1]
+
+	kind := accounts.KindOfSecret(id)
+	if kind != "" && kind != accounts.KindS3Key { // an access key ID has that form, too
+		return "", "", exitcode.Usagef(`nothing was changed, because the operand is a key's secret. Give its ID, which "ringbin key list --all" shows`)
+	}
+	return account, id, nil
 }
 
 func keyGrantCommand() *cobra.Command {
@@ -207,7 +213,10 @@ func keyGrantCommand() *cobra.Command {
 			return exitcode.Usagef("scopes: required; pass lock, publish or both")
 		}
 
-		account, id := splitKeyOperands(args)
+		account, id, err := splitKeyOperands(args)
+		if err != nil {
+			return err
+		}
 		c, path, err := credentialsEndpoint(o, account)
 		if err != nil {
 			return err
@@ -276,7 +285,10 @@ func keyRevokeCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&withCreated, "with-created", false, "also revoke the keys and tokens that were created with it")
 
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		account, id := splitKeyOperands(args)
+		account, id, err := splitKeyOperands(args)
+		if err != nil {
+			return err
+		}
 		c, path, err := credentialsEndpoint(o, account)
 		if err != nil && account == "" {
 			return fmt.Errorf(`%w. The operator runs "ringbin key revoke ACCOUNT ID"`, err)
