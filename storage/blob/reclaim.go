@@ -59,7 +59,8 @@ func (s *Store) Reclaim(ctx context.Context) (bool, error) {
 		g.measured, g.flushed, g.compacted = false, false, false
 	}
 	full := s.space.checkSpaceFor(nearlyFull) != nil
-	if full && !g.flushed && s.hasFreeBytes(2*int64(s.opts.MemTableBytes)) {
+	needsFlush := full && !g.flushed
+	if needsFlush && s.hasFreeBytes(2*int64(s.opts.MemTableBytes)) && s.wal.files.CanStartFlush(s.db) {
 		// Live blobs in the memtables hide the same amount of garbage in the tables.
 		if err := s.flush(ctx); err != nil {
 			return false, storage.E(op, storage.KindInternal, err)

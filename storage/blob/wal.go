@@ -1,6 +1,7 @@
 package blob
 
 import (
+	"fmt"
 	"sync/atomic"
 
 	"ringbin/storage/pebbledb"
@@ -23,11 +24,17 @@ func (s *Store) onFatal(err error) {
 	}
 }
 
-// CheckWAL begins to save the newest writes again if a WAL was deleted. It is cheap otherwise.
+// CheckWAL begins to save the newest writes again if a WAL was deleted. It is cheap otherwise. If the whole database is
+// gone, it calls OnFatal, because further writes would go to deleted files.
 func (s *Store) CheckWAL() {
-	if s.isWritable() {
-		s.wal.files.FlushIfDeleted(s.db)
+	if !s.isWritable() {
+		return
 	}
+	if _, err := s.fs.Stat(s.path); isNotExist(err) {
+		s.onFatal(fmt.Errorf("%s was moved or deleted while the node was running: put it back before you start the node again", s.path))
+		return
+	}
+	s.wal.files.FlushIfDeleted(s.db)
 }
 
 func (s *Store) isWritable() bool { return !s.opts.ReadOnly && !s.wal.broken.Load() }

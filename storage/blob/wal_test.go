@@ -134,6 +134,8 @@ func TestMovedStoreClosesWithoutLoss(t *testing.T) {
 	from, to, b := filepath.Join(t.TempDir(), "from"), filepath.Join(t.TempDir(), "to"), content(1, 300)
 	o := testOptions(vfs.Default)
 	o.FreeFloorBytes = -1
+	var fatal error
+	o.OnFatal = func(err error) { fatal = err }
 	s, err := Open(from, o)
 	if err != nil {
 		t.Fatal(err)
@@ -143,6 +145,9 @@ func TestMovedStoreClosesWithoutLoss(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.CheckWAL()
+	if fatal == nil {
+		t.Error("the store continues without its folder")
+	}
 	mustClose(t, s)
 
 	s = openAt(t, vfs.Default, to)
