@@ -201,11 +201,16 @@ func applyFrom(entries raft.LogStore, first uint64, fsm raft.BatchingFSM, end *L
 	return nil
 }
 
-// CountCommands counts the commands from an index on that the function `selects` accepts. It omits those that only a snapshot has.
+// CountCommands counts the commands from an index on that the function `selects` accepts. The result is an upper
+// bound, because it includes all entries that only a snapshot has.
 func (l *OfflineLog) CountCommands(from uint64, selects func(command []byte) bool) (count int, _ error) {
 	end, first, err := l.indexBounds()
-	if err != nil || first == 0 {
+	if err != nil {
 		return 0, err
+	}
+	first = cmp.Or(first, end.Index+1)
+	if first > from {
+		count = int(first - from) //nolint:gosec // a number of log entries
 	}
 
 	for i := max(from, first); i <= end.Index; i++ {

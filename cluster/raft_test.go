@@ -119,6 +119,8 @@ type raftTest struct {
 	log   LogKind // kind for nodes that start
 	dial  Dialer  // for nodes that start; nil: a plain net.Dialer
 
+	tuning Tuning // for nodes that start
+
 	mu    sync.Mutex // protects addrs
 	addrs map[storage.NodeID]string
 	nodes []*raftNode
@@ -178,7 +180,7 @@ func (rt *raftTest) start(node *raftNode) {
 	}
 	node.raft, err = OpenRaft(Options{
 		ID: node.id, Log: log, FSM: node.fsm, FSMIndex: index, Identity: identity, Listener: node.mux.RaftListener(),
-		Dial: dial, Resolve: rt.resolve, Multiplier: max(2, testenv.RaftMultiplierFor(3)), Logger: logger,
+		Dial: dial, Resolve: rt.resolve, Multiplier: max(2, testenv.RaftMultiplierFor(3)), Tuning: rt.tuning, Logger: logger,
 	})
 	if err != nil {
 		rt.t.Fatal(err)

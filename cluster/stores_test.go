@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"path/filepath"
 	"slices"
@@ -71,6 +72,37 @@ func TestOfflineLogs(t *testing.T) {
 			index = rt.apply("last")
 			rt.mustReach(node, index, []string{"first", "alone", "last"})
 		})
+	}
+}
+
+func TestCompactedEntriesCountAsCommands(t *testing.T) {
+	t.Parallel()
+	rt := &raftTest{t: t, trust: mustTrust(t, secretLine(1)), addrs: map[storage.NodeID]string{}, log: LogBolt}
+	rt.tuning = Tuning{TrailingLogs: 2, RetainedBytes: -1}
+	node := rt.add()
+	t.Cleanup(func() { rt.stop(node) })
+	rt.bootstrap()
+
+	write := rt.apply("write")
+	var last uint64
+	for i := range 10 {
+		last = rt.apply(fmt.Sprint("tick ", i))
+	}
+	if err := node.raft.Snapshot(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	rt.stop(node)
+
+	log, err := OpenOfflineLog(node.dir, slog.New(slog.DiscardHandler))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = log.Close() }() // it is only read
+	for from, mayHaveWrite := range map[uint64]bool{write: true, last: false, last + 1: false} {
+		count, err := log.CountCommands(from, func([]byte) bool { return false })
+		if err != nil || (count > 0) != mayHaveWrite {
+			t.Errorf("from %d: %d commands, %v", from, count, err)
+		}
 	}
 }
 

@@ -206,16 +206,6 @@ func (s rpcServer) Status(ctx context.Context) (peer.Status, error) {
 	return st, err
 }
 
-// WasRemoved reports whether the calling node was removed from the cluster. It also
-// responded nodes that are no longer members.
-func (s rpcServer) WasRemoved(ctx context.Context) (bool, error) {
-	id, ok := peer.CallingNode(ctx)
-	if !ok {
-		return false, storage.E("node.WasRemoved", storage.KindUnauthenticated, nil)
-	}
-	return s.n.fsm.WasRemoved(id)
-}
-
 func (s rpcServer) RequestLogs(ctx context.Context, query []byte) ([]byte, error) {
 	if err := s.n.requireMember(ctx); err != nil {
 		return nil, err

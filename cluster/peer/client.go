@@ -189,11 +189,6 @@ func (c *Client) StatusAt(ctx context.Context, addr string) (Status, error) {
 	return callControlRPC[Status](ctx, c.byAddr, addr, pathStatus, controlTimeout, nil)
 }
 
-// WasRemoved asks another node whether this node was removed from the cluster.
-func (c *Client) WasRemoved(ctx context.Context, to storage.NodeID) (bool, error) {
-	return callControlRPC[bool](ctx, c.byID, string(to), pathGone, controlTimeout, nil)
-}
-
 // RequestRateGrant asks for permission to admit more requests under a key's rate limit. The argument
 // `to` is the node that keeps this key's counter for the whole cluster.
 func (c *Client) RequestRateGrant(ctx context.Context, to storage.NodeID, q WindowRequest) (WindowReply, error) {

@@ -118,11 +118,6 @@ func (s *stub) RequestLogs(_ context.Context, query []byte) ([]byte, error) {
 	return append([]byte("logs of "), query...), s.err
 }
 
-func (s *stub) WasRemoved(ctx context.Context) (bool, error) {
-	id, _ := CallingNode(ctx)
-	return id == "client", s.err
-}
-
 func (s *stub) CheckDrives(context.Context) (bool, error) { return true, s.err }
 func (s *stub) ProbeDrives(context.Context) (bool, error) { return true, s.err }
 

@@ -78,7 +78,6 @@ func NewServer(b Backend, o ServerOptions) *Server {
 	mux.HandleFunc("POST "+pathScheduleRepair, s.wrapHandler(s.controls, noArgumentHandler(controlTimeout, b.ScheduleRepair)))
 	mux.HandleFunc("POST "+pathFlushBackup, s.wrapHandler(s.controls, s.flushBackup))
 	mux.HandleFunc("POST "+pathStatus, s.wrapHandler(s.controls, noArgumentHandler(controlTimeout, b.Status)))
-	mux.HandleFunc("POST "+pathGone, s.wrapHandler(s.controls, noArgumentHandler(controlTimeout, b.WasRemoved)))
 	mux.HandleFunc("POST "+pathLogs, s.wrapHandler(s.controls, cborRPCHandler(controlBytesMax, controlTimeout, b.RequestLogs)))
 	mux.HandleFunc("POST "+pathWindow, s.wrapHandler(s.controls, cborRPCHandler(controlBytesMax, windowTimeout, b.RequestRateGrant)))
 	binTurns := make(chan struct{}, binTurnsMax)

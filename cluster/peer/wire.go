@@ -54,7 +54,6 @@ const (
 	pathJoin      = "/join"
 	pathRemove    = "/remove"
 	pathStatus    = "/status"
-	pathGone      = "/gone"
 	pathLogs      = "/apilog"
 	pathWindow    = "/window"
 )
@@ -105,8 +104,6 @@ type Backend interface {
 	// FlushBackup returns once the node's continuous backup has every acknowledged write.
 	FlushBackup(ctx context.Context) error
 	Status(ctx context.Context) (Status, error)
-	// WasRemoved reports whether the calling node was permanently removed from the cluster.
-	WasRemoved(ctx context.Context) (bool, error)
 	// RequestLogs queries the node's log of API requests. Package peer does not know the formats of
 	// query and result.
 	RequestLogs(ctx context.Context, query []byte) ([]byte, error)

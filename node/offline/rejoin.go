@@ -85,6 +85,9 @@ func CheckRejoin(ctx context.Context, o RejoinOptions) (RejoinReport, error) {
 
 	rep.Cluster = id.Cluster
 	rep.Removed = slices.Contains(id.Removed, id.Node)
+	if rep.Removed {
+		rep.recoveredAt = id.RecoveredAt
+	}
 	rep.Damaged = isStateDamaged(ctx, d)
 	if err := rep.readState(ctx, r); err != nil {
 		rep.Unreadable = err.Error()
@@ -271,7 +274,7 @@ func (rep *RejoinReport) Refusal() error {
 
 	switch {
 	case rep.LeftOut > 0:
-		return refuse("the cluster was recovered from another node, and lacks %d later writes that this node has. "+
+		return refuse("the cluster was recovered from another node, and lacks up to %d later writes that this node has. "+
 			`To keep them, stop the recovered node, run "ringbin cluster recover" here, and rejoin that node with --force, which discards the writes since its recovery. %s`, rep.LeftOut, orForce)
 	case rep.Cluster == "" || rep.Removed || isUnused || livesElsewhere:
 		return nil

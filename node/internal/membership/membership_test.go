@@ -24,7 +24,7 @@ func TestMembershipStopsRemovedNode(t *testing.T) {
 		var err error
 		ms := &Member{view: v, faults: faults.New(v.Logger, func(fault error) { err = fault })}
 		ms.leaving.Store(leaving)
-		ms.StopAfterRemoval()
+		ms.StopAfterRemoval(0)
 		marked := slices.Contains(v.Dir.Identity().Removed, v.SelfID())
 		if !errors.Is(err, want) || marked == leaving {
 			t.Errorf("leaving %t: %v, marked as removed %t; want %v", leaving, err, marked, want)
