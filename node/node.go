@@ -542,7 +542,7 @@ func (n *Node) openRaft() error {
 		Identity: n.identity, Listener: n.mux.RaftListener(), Dial: n.cfg.Network, Resolve: n.addresses.Resolve, OnDial: n.addresses.RecordDial,
 		Multiplier: n.cfg.RaftMultiplier, Tuning: n.cfg.Raft, Retention: n.monitor.LogRetention(), Logger: n.logger,
 		IsRemoved: n.view.WasRemoved,
-		OnRemoved: func() { n.membership.StopAfterRemoval(0) }, // by an entry of its own log, so the cluster has all earlier ones
+		OnRemoved: func() { n.membership.StopAfterRemoval(peer.Recovery{}) }, // by an entry of its own log, so the cluster has all earlier ones
 		OnStuck:   func(err error) { n.faults.RecordFatal("Raft is stuck", raftStuckError(err)) },
 	})
 	if err != nil {

@@ -202,7 +202,7 @@ func (s rpcServer) Status(ctx context.Context) (peer.Status, error) {
 	}
 
 	epoch, err := s.n.fsm.Epoch()
-	st.EpochIndex = epoch.Index
+	st.Recovery = peer.Recovery{Epoch: epoch.Number, Index: epoch.Index}
 	return st, err
 }
 

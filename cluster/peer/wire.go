@@ -155,6 +155,12 @@ type ReadIndexRequest struct {
 	Forward bool `cbor:"2,keyasint,omitempty"`
 }
 
+// Recovery identifies the beginning of an epoch. The zero value means none. It is also stored in node.json.
+type Recovery struct {
+	Epoch uint64 `cbor:"1,keyasint" json:"epoch"`
+	Index uint64 `cbor:"2,keyasint" json:"index"`
+}
+
 // ReadIndexReply has the index that a node must have applied before it answers a linearizable read.
 type ReadIndexReply struct {
 	Index uint64 `cbor:"1,keyasint"`
@@ -256,8 +262,8 @@ type Status struct {
 	MediumBytes int64 `cbor:"93,keyasint,omitempty"`
 
 	Removed bool `cbor:"56,keyasint,omitempty"` // the node that asks for the status was removed from the cluster
-	// EpochIndex is the log index of the last recovery. Only a removed node is told, because it may have later entries.
-	EpochIndex uint64 `cbor:"180,keyasint,omitempty"`
+	// Recovery is the cluster's last one. Only a removed node is told, because it may have later entries.
+	Recovery Recovery `cbor:"181,keyasint,omitzero"`
 
 	Lost       int64 `cbor:"50,keyasint,omitempty"` // lost blobs for which this node is the first owner in the ring
 	Rebuilding bool  `cbor:"51,keyasint,omitempty"` // it rebuilds its damaged database of blobs

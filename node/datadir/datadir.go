@@ -20,6 +20,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"ringbin/cluster/peer"
 	"ringbin/node/shell"
 	"ringbin/storage"
 	"ringbin/storage/blob"
@@ -95,9 +96,9 @@ type Identity struct {
 	// startup, until the Raft log is applied and the metadata lists them too. A node that learns of
 	// its own removal adds its own id.
 	Removed []storage.NodeID `json:"removed,omitempty"`
-	// RecoveredAt is set while Removed has this node's own id. It is the log index of the cluster's last recovery, or 0.
-	// Any writes that this node has from there on may exist nowhere else.
-	RecoveredAt uint64 `json:"recovered_at,omitempty"`
+	// Recovery is the cluster's last one, if any, while Removed has this node's own id. The writes that this node has
+	// from there on may exist nowhere else.
+	Recovery peer.Recovery `json:"recovery,omitzero"`
 	// SecretMarks are fingerprints of the cluster secrets with which this node last reached a
 	// leader, see [cluster.Trust.Fingerprints]. The list is empty if an older version ran here last.
 	SecretMarks []string `json:"secret_marks,omitempty"`

@@ -45,9 +45,11 @@ type RejoinReport struct {
 
 	// LeftOut counts the writes in this node's log that its cluster has lost, because another node was recovered.
 	LeftOut int `json:"writes_left_out,omitempty"`
+	// MissedRecoveries counts the recoveries since this node's log ended. After several, LeftOut may be too low.
+	MissedRecoveries uint64 `json:"missed_recoveries,omitempty"`
 
-	end         cluster.LogEnd // zero unless the log and the metadata are intact
-	recoveredAt uint64         // the index of the last recovery, if a member has removed this node; 0: none
+	end      cluster.LogEnd // zero unless the log and the metadata are intact
+	recovery peer.Recovery  // the cluster's last one, if a member has removed this node
 }
 
 // RejoinOptions are the options of [CheckRejoin].
@@ -86,7 +88,7 @@ func CheckRejoin(ctx context.Context, o RejoinOptions) (RejoinReport, error) {
 	rep.Cluster = id.Cluster
 	rep.Removed = slices.Contains(id.Removed, id.Node)
 	if rep.Removed {
-		rep.recoveredAt = id.RecoveredAt
+		rep.recovery = id.Recovery
 	}
 	rep.Damaged = isStateDamaged(ctx, d)
 	if err := rep.readState(ctx, r); err != nil {
@@ -96,28 +98,30 @@ func CheckRejoin(ctx context.Context, o RejoinOptions) (RejoinReport, error) {
 	if err := rep.askMembers(ctx, o, responding); err != nil {
 		rep.Unasked = err.Error()
 	}
-	if rep.LeftOut, err = r.countWritesLeftOut(rep.recoveredAt); err != nil {
+	if err := rep.countWritesLeftOut(r); err != nil {
 		rep.Unreadable = err.Error()
 	}
 	return rep, ctx.Err()
 }
 
 // countWritesLeftOut counts the writes that an intact log has from the index at which another node was recovered.
-func (r *recovery) countWritesLeftOut(recoveredAt uint64) (int, error) {
+func (rep *RejoinReport) countWritesLeftOut(r *recovery) error {
 	log, isIntact := r.log.(*cluster.OfflineLog)
-	if recoveredAt == 0 || !isIntact {
-		return 0, nil
+	if rep.recovery.Epoch == 0 || !isIntact {
+		return nil
 	}
 	own, err := r.ahead.Epoch()
-	if err != nil || own.Index == recoveredAt { // this node has joined after that recovery
-		return 0, err
+	if err != nil || own.Number >= rep.recovery.Epoch { // this node has joined after that recovery
+		return err
 	}
+	rep.MissedRecoveries = rep.recovery.Epoch - own.Number
 
-	firstLeftOut := recoveredAt - 1 // the recovery's new configuration has taken its place
-	return log.CountCommands(firstLeftOut, func(command []byte) bool {
+	firstLeftOut := rep.recovery.Index - 1 // the recovery's new configuration has taken its place
+	rep.LeftOut, err = log.CountCommands(firstLeftOut, func(command []byte) bool {
 		summary, _ := meta.SummarizeEntry(command) // a newer version's command counts as a write
 		return summary.HasWrites
 	})
+	return err
 }
 
 // readState replays the Raft log as a recovery does, because after a crash the metadata lacks the last writes.
@@ -221,7 +225,7 @@ func (rep *RejoinReport) askMembers(ctx context.Context, o RejoinOptions, addrs 
 			failure = err
 		case !rep.isDispensableFor(status):
 		case status.Removed || peers.ConfirmQuorumAt(ctx, addr) == nil: // a leader needs seconds to notice that it has no quorum
-			rep.Confirmed, rep.recoveredAt = addr, status.EpochIndex
+			rep.Confirmed, rep.recovery = addr, status.Recovery
 			return nil
 		}
 	}
@@ -258,8 +262,10 @@ func (rep *RejoinReport) mayBeNeededForQuorum() bool {
 // cluster has no quorum without it.
 func (rep *RejoinReport) Refusal() error {
 	const (
-		unchanged = "nothing was changed, because "
-		orForce   = "If another cluster has replaced this one, or to discard this data permanently, copy the data directory and add --force"
+		unchanged    = "nothing was changed, because "
+		orForce      = "If another cluster has replaced this one, or to discard this data permanently, copy the data directory and add --force"
+		toKeepWrites = `To keep them, stop the recovered node, run "ringbin cluster recover" here, ` +
+			"and rejoin that node with --force, which discards the writes since its recovery."
 	)
 	refuse := func(format string, args ...any) error {
 		return &storage.Error{Op: "offline.Refusal", Kind: storage.KindConflict, Text: unchanged + fmt.Sprintf(format, args...)}
@@ -273,9 +279,12 @@ func (rep *RejoinReport) Refusal() error {
 	others := strings.Join(rep.Others, ", ")
 
 	switch {
+	case rep.MissedRecoveries > 1 && !isUnused: // the cluster records only the index of the last one
+		return refuse("the cluster was recovered %d times without this node, so it may lack later writes that this node has. %s %s",
+			rep.MissedRecoveries, toKeepWrites, orForce)
 	case rep.LeftOut > 0:
-		return refuse("the cluster was recovered from another node, and lacks up to %d later writes that this node has. "+
-			`To keep them, stop the recovered node, run "ringbin cluster recover" here, and rejoin that node with --force, which discards the writes since its recovery. %s`, rep.LeftOut, orForce)
+		return refuse("the cluster was recovered from another node, and lacks up to %d later writes that this node has. %s %s",
+			rep.LeftOut, toKeepWrites, orForce)
 	case rep.Cluster == "" || rep.Removed || isUnused || livesElsewhere:
 		return nil
 	case len(rep.Others) == 0:

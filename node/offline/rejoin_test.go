@@ -35,6 +35,8 @@ func TestRejoinNeedsEvidence(t *testing.T) {
 		"one of two voters":     {RejoinReport{Discards: used, Others: one, Responding: 1, end: twoVoters}, "would stop the cluster"},
 		"not a voter":           {RejoinReport{Discards: used, Others: one, Responding: 1, end: nonVoter}, permitted},
 		"removed":               {RejoinReport{Discards: used, Others: two, Removed: true}, permitted},
+		"missed a recovery":     {RejoinReport{Discards: used, Others: two, Removed: true, MissedRecoveries: 1}, permitted},
+		"missed two recoveries": {RejoinReport{Discards: used, Others: two, Removed: true, MissedRecoveries: 2}, "may lack later writes"},
 		"after a handover":      {RejoinReport{Discards: used, Others: two, Successor: "s"}, permitted},
 		"damaged, alone of two": {RejoinReport{Damaged: true, Others: one}, "the last writes"},
 		"damaged, one of two":   {RejoinReport{Damaged: true, Others: one, Responding: 1}, "the last writes"},

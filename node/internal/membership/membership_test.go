@@ -10,6 +10,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"ringbin/cluster/peer"
 	"ringbin/node/internal/faults"
 	"ringbin/node/internal/viewtest"
 	"ringbin/storage"
@@ -24,7 +25,7 @@ func TestMembershipStopsRemovedNode(t *testing.T) {
 		var err error
 		ms := &Member{view: v, faults: faults.New(v.Logger, func(fault error) { err = fault })}
 		ms.leaving.Store(leaving)
-		ms.StopAfterRemoval(0)
+		ms.StopAfterRemoval(peer.Recovery{})
 		marked := slices.Contains(v.Dir.Identity().Removed, v.SelfID())
 		if !errors.Is(err, want) || marked == leaving {
 			t.Errorf("leaving %t: %v, marked as removed %t; want %v", leaving, err, marked, want)

@@ -45,7 +45,7 @@ func (ms *Member) detectRemoval(ctx context.Context) {
 	for _, a := range peer.FanOut(ctx, others, len(others), ms.peers.Status) {
 		if a.Err == nil && a.Value.Removed { // one answer is enough: a removal is committed and final
 			ms.removed = true
-			ms.StopAfterRemoval(a.Value.EpochIndex)
+			ms.StopAfterRemoval(a.Value.Recovery)
 			return
 		}
 	}
@@ -62,15 +62,15 @@ func (ms *Member) refreshLeavingFlag() {
 }
 
 // StopAfterRemoval stops this node once it is no longer a member. The error on Node.Failed is [ErrLeft]
-// if the node was asked to leave, and wraps [ErrRemoved] otherwise. recoveredAt is [peer.Status].EpochIndex, or 0.
-func (ms *Member) StopAfterRemoval(recoveredAt uint64) {
+// if the node was asked to leave, and wraps [ErrRemoved] otherwise.
+func (ms *Member) StopAfterRemoval(last peer.Recovery) {
 	if _, draining := ms.view.FSM.DrainingNodes()[ms.view.SelfID()]; draining || ms.leaving.Load() {
 		ms.view.Logger.Info("this node has left the cluster")
 		ms.faults.SignalFailed(ErrLeft)
 		return
 	}
 
-	if err := recordRemoval(ms.view.Dir, true, recoveredAt); err != nil {
+	if err := recordRemoval(ms.view.Dir, true, last); err != nil {
 		ms.view.Logger.Warn("failed to save the removal", "err", err)
 	}
 
@@ -83,17 +83,17 @@ func (ms *Member) StopAfterRemoval(recoveredAt uint64) {
 
 // ClearRemovalMark must be called when a node starts, because only the other members know for certain that it was
 // removed.
-func ClearRemovalMark(dir *datadir.Dir) error { return recordRemoval(dir, false, 0) }
+func ClearRemovalMark(dir *datadir.Dir) error { return recordRemoval(dir, false, peer.Recovery{}) }
 
 // recordRemoval sets or clears the mark in node.json that this node was removed. "ringbin doctor" reads
 // the mark while no node runs.
-func recordRemoval(dir *datadir.Dir, removed bool, recoveredAt uint64) error {
+func recordRemoval(dir *datadir.Dir, removed bool, last peer.Recovery) error {
 	id := dir.Identity()
-	if slices.Contains(id.Removed, id.Node) == removed && id.RecoveredAt == recoveredAt {
+	if slices.Contains(id.Removed, id.Node) == removed && id.Recovery == last {
 		return nil
 	}
 	return dir.UpdateIdentity(func(r *datadir.Identity) {
-		r.RecoveredAt = recoveredAt
+		r.Recovery = last
 		r.Removed = slices.DeleteFunc(slices.Clone(r.Removed), func(other storage.NodeID) bool { return other == r.Node })
 		if removed {
 			r.Removed = append(r.Removed, r.Node)

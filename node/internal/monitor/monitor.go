@@ -154,7 +154,7 @@ func (mon *Monitor) checkHealthAfterTest(ctx context.Context, untested map[stora
 			if a.Value.Removed {
 				// This node was removed from the cluster while it was down. One member's report is enough to stop
 				// it, because node ids are not reused and a removal is never undone (invariant I15).
-				mon.membership.StopAfterRemoval(a.Value.EpochIndex)
+				mon.membership.StopAfterRemoval(a.Value.Recovery)
 			}
 		}
 	}

@@ -131,7 +131,7 @@ func printRecovery(w io.Writer, r offline.RecoverReport) {
 	}
 
 	if r.Done {
-		line("done        epoch %d begins at index %d: start this node, then add new nodes", r.Epoch, r.Index)
+		line("done        epoch %d begins at index %d: start this node, then add new nodes. Rejoin the former members before you start them", r.Epoch, r.Index)
 	}
 }
 
