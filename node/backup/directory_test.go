@@ -115,7 +115,7 @@ func TestShareWithoutDirectorySync(t *testing.T) {
 
 func TestBackupSparesADriveInItsFolders(t *testing.T) {
 	t.Parallel()
-	for folder, refused := range map[string]bool{tmpDir: true, blobsDir: false, snapshotsDir: false, logsDir: false} {
+	for _, folder := range []string{tmpDir, blobsDir, snapshotsDir, logsDir} {
 		dir := t.TempDir()
 		created(t, CreateOptions{Dir: dir, Source: sourceAt(t, 10, 0)})
 		disk := filepath.Join(dir, folder, "disk")
@@ -132,7 +132,7 @@ func TestBackupSparesADriveInItsFolders(t *testing.T) {
 			_, err := d.removeAll(ctx, folder, func(string) (bool, error) { return true, nil })
 			return err
 		})
-		if now := pathsBelow(t, disk); (err != nil) != refused || !slices.Equal(now, before) {
+		if now := pathsBelow(t, disk); err != nil || !slices.Equal(now, before) {
 			t.Errorf("%s: the drive has %q: %v", folder, now, err)
 		}
 	}
