@@ -210,7 +210,7 @@ func (l *OfflineLog) CountCommands(from uint64, selects func(command []byte) boo
 	}
 	first = cmp.Or(first, end.Index+1)
 	if first > from {
-		count = int(first - from) //nolint:gosec // a number of log entries
+		count = int(first - from)
 	}
 
 	for i := max(from, first); i <= end.Index; i++ {

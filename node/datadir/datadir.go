@@ -120,8 +120,8 @@ type Identity struct {
 
 // OtherMembers returns the addresses of the other members in the node's last run, sorted.
 func (id Identity) OtherMembers() (addrs []string) {
-	for peer, addr := range id.Peers {
-		if peer != id.Node && !slices.Contains(id.Removed, peer) {
+	for member, addr := range id.Peers {
+		if member != id.Node && !slices.Contains(id.Removed, member) {
 			addrs = append(addrs, addr)
 		}
 	}
