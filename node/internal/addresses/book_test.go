@@ -2,6 +2,7 @@ package addresses
 
 import (
 	"io"
+	"math"
 	"testing"
 
 	"ringbin/cluster"
@@ -77,6 +78,25 @@ func TestRecoveredNodeRefusesToStartBesideRival(t *testing.T) {
 		})
 		if err := ab.MarkInConsensus(t.Context()); (err != nil) != c.wantRefusal {
 			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestLaterOfTwoRunningRivalsStops(t *testing.T) {
+	t.Parallel()
+	for rivalSince, wantStop := range map[int64]bool{1: true, math.MaxInt64: false} {
+		v, _ := viewtest.New(t)
+		viewtest.Must(t, v.Dir.UpdateIdentity(func(id *datadir.Identity) { id.Cluster, id.Removed = "c", []storage.NodeID{"other"} }))
+		ab := newTestAddressBook(t, v)
+		var fault error
+		ab.faults = faults.New(v.Logger, func(err error) { fault = err })
+		viewtest.Must(t, ab.MarkInConsensus(t.Context()))
+
+		ab.recordHello("127.0.0.1:1", cluster.HelloReply{
+			Self: cluster.Candidate{ID: "other"}, ClusterID: "c", Run: cluster.ProcessRun{Since: rivalSince}, Removed: true,
+		})
+		if (fault != nil) != wantStop {
+			t.Errorf("with a rival that runs since %d: %v", rivalSince, fault)
 		}
 	}
 }

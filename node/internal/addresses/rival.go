@@ -18,7 +18,8 @@ func (ab *Book) isRival(r cluster.HelloReply) bool {
 	return r.Removed && r.ClusterID == id.Cluster && slices.Contains(id.Removed, r.Self.ID)
 }
 
-// recordRival makes a rival count as another cluster, which health reports.
+// recordRival makes a rival count as another cluster, which health reports. Rivals that start together pass
+// [Book.checkNoRivalRuns], so the later one stops here.
 func (ab *Book) recordRival(addr string, r cluster.HelloReply) {
 	d := ab.discovery
 	d.mu.Lock()
@@ -28,9 +29,17 @@ func (ab *Book) recordRival(addr string, r cluster.HelloReply) {
 	if ab.own.isJoinAddress(addr) {
 		d.recordCluster(addr, r.ClusterID+" of "+string(r.Self.ID))
 	}
+
+	own := d.processRun()
+	if own.Since == 0 || !own.StartedAfter(r.Run) {
+		return
+	}
+	if err := ab.checkNoRivalRuns(); err != nil {
+		ab.faults.RecordFatal("another recovered node runs", err)
+	}
 }
 
-// checkNoRivalRuns returns an error if [Book.ProbeAtStart] found a rival. A node with other members starts anyway, so
+// checkNoRivalRuns returns an error if a rival was found. A node with other members starts anyway, so
 // that a recovered test copy cannot stop a whole cluster.
 func (ab *Book) checkNoRivalRuns() error {
 	d := ab.discovery

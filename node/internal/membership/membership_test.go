@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"ringbin/cluster/peer"
+	"ringbin/node/datadir"
 	"ringbin/node/internal/faults"
 	"ringbin/node/internal/viewtest"
 	"ringbin/storage"
@@ -29,6 +30,18 @@ func TestMembershipStopsRemovedNode(t *testing.T) {
 		marked := slices.Contains(v.Dir.Identity().Removed, v.SelfID())
 		if !errors.Is(err, want) || marked == leaving {
 			t.Errorf("leaving %t: %v, marked as removed %t; want %v", leaving, err, marked, want)
+		}
+	}
+}
+
+func TestRecoveredNodeIgnoresRemovalByFormerMember(t *testing.T) {
+	t.Parallel()
+	v, _ := viewtest.New(t)
+	viewtest.Must(t, v.Dir.UpdateIdentity(func(id *datadir.Identity) { id.Removed = []storage.NodeID{"former"} }))
+	ms := &Member{view: v}
+	for id, want := range map[storage.NodeID]bool{"former": false, "member": true} {
+		if got := ms.IsRemovalReport(peer.Status{ID: id, Removed: true}); got != want {
+			t.Errorf("the report of %s counts: %t", id, got)
 		}
 	}
 }

@@ -43,12 +43,18 @@ func (ms *Member) detectRemoval(ctx context.Context) {
 	defer cancel()
 	others := ms.knownMembers(raft)
 	for _, a := range peer.FanOut(ctx, others, len(others), ms.peers.Status) {
-		if a.Err == nil && a.Value.Removed { // one answer is enough: a removal is committed and final
+		if a.Err == nil && ms.IsRemovalReport(a.Value) { // one answer is enough: a removal is committed and final
 			ms.removed = true
 			ms.StopAfterRemoval(a.Value.Recovery)
 			return
 		}
 	}
+}
+
+// IsRemovalReport reports whether a peer's status says that this node was removed. A peer that this node has removed in
+// a recovery does not count, or two recovered nodes would stop each other, and both would be rejoined.
+func (ms *Member) IsRemovalReport(st peer.Status) bool {
+	return st.Removed && !slices.Contains(ms.view.Dir.Identity().Removed, st.ID)
 }
 
 // refreshLeavingFlag copies this node's draining flag from the metadata into ms.leaving. The metadata

@@ -151,7 +151,7 @@ func (mon *Monitor) checkHealthAfterTest(ctx context.Context, untested map[stora
 		otherSecret[a.ID] = cluster.IsSecretMismatch(a.Err)
 		if a.Err == nil {
 			statuses[a.ID] = a.Value
-			if a.Value.Removed {
+			if mon.membership.IsRemovalReport(a.Value) {
 				// This node was removed from the cluster while it was down. One member's report is enough to stop
 				// it, because node ids are not reused and a removal is never undone (invariant I15).
 				mon.membership.StopAfterRemoval(a.Value.Recovery)
