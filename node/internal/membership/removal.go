@@ -51,7 +51,7 @@ func (ms *Member) detectRemoval(ctx context.Context) {
 	}
 }
 
-// IsRemovalReport reports whether a peer's status says that this node was removed. A peer that this node has removed in
+// IsRemovalReport reports whether a peer's status is evidence of this node's removal. A peer that this node has removed in
 // a recovery does not count, or two recovered nodes would stop each other, and both would be rejoined.
 func (ms *Member) IsRemovalReport(st peer.Status) bool {
 	return st.Removed && !slices.Contains(ms.view.Dir.Identity().Removed, st.ID)
