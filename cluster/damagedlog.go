@@ -255,6 +255,24 @@ func (l *DamagedLog) newestMembers() (members []Server) {
 	return members
 }
 
+// CountCommands is like [OfflineLog.CountCommands], and must follow Replay. It includes the entries that are stranded,
+// and all that were applied but are not intact.
+func (l *DamagedLog) CountCommands(from uint64, selects func(command []byte) bool) (count int, _ error) {
+	replayed := l.base.index + uint64(len(l.entries))
+	for i := from; i <= replayed; i++ {
+		if l.intact[i] == nil {
+			count++
+		}
+	}
+
+	for i, e := range l.intact {
+		if i >= from && e.Type == raft.LogCommand && selects(e.Data) {
+			count++
+		}
+	}
+	return count, nil
+}
+
 // ForceSingleVoter is like [OfflineLog.ForceSingleVoter], and must follow Replay. It keeps the damaged files under new
 // names. The old database goes first and the new one comes last, so after a crash no node starts, and another recovery
 // finds the same entries.

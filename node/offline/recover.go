@@ -128,6 +128,7 @@ func Recover(ctx context.Context, o RecoverOptions) (RecoverReport, error) {
 
 // recoverableLog is a Raft log that was replayed.
 type recoverableLog interface {
+	CountCommands(from uint64, selects func(command []byte) bool) (int, error)
 	ForceSingleVoter(id storage.NodeID, command []byte) (index uint64, err error)
 	io.Closer
 }

@@ -47,6 +47,8 @@ type RejoinReport struct {
 	LeftOut int `json:"writes_left_out,omitempty"`
 	// MissedRecoveries counts the recoveries since this node's log ended. After several, LeftOut may be too low.
 	MissedRecoveries uint64 `json:"missed_recoveries,omitempty"`
+	// Uncounted says that the cluster was recovered, and that this node has a log whose later writes could not be counted.
+	Uncounted bool `json:"writes_uncounted,omitempty"`
 
 	end      cluster.LogEnd // zero unless the log and the metadata are intact
 	recovery peer.Recovery  // the cluster's last one, if a member has removed this node
@@ -98,18 +100,21 @@ func CheckRejoin(ctx context.Context, o RejoinOptions) (RejoinReport, error) {
 	if err := rep.askMembers(ctx, o, responding); err != nil {
 		rep.Unasked = err.Error()
 	}
-	if err := rep.countWritesLeftOut(r); err != nil {
-		rep.Unreadable = err.Error()
+	if rep.recovery.Epoch == 0 {
+		return rep, ctx.Err()
 	}
+
+	if rep.Unreadable == "" {
+		if err := rep.countWritesLeftOut(r); err != nil {
+			rep.Unreadable = err.Error()
+		}
+	}
+	rep.Uncounted = rep.Unreadable != "" && d.HasEntries(datadir.Raft)
 	return rep, ctx.Err()
 }
 
-// countWritesLeftOut counts the writes that an intact log has from the index at which another node was recovered.
+// countWritesLeftOut counts the writes that the replayed log has from the index at which another node was recovered.
 func (rep *RejoinReport) countWritesLeftOut(r *recovery) error {
-	log, isIntact := r.log.(*cluster.OfflineLog)
-	if rep.recovery.Epoch == 0 || !isIntact {
-		return nil
-	}
 	own, err := r.ahead.Epoch()
 	if err != nil || own.Number >= rep.recovery.Epoch { // this node has joined after that recovery
 		return err
@@ -117,7 +122,7 @@ func (rep *RejoinReport) countWritesLeftOut(r *recovery) error {
 	rep.MissedRecoveries = rep.recovery.Epoch - own.Number
 
 	firstLeftOut := rep.recovery.Index - 1 // the recovery's new configuration has taken its place
-	rep.LeftOut, err = log.CountCommands(firstLeftOut, func(command []byte) bool {
+	rep.LeftOut, err = r.log.CountCommands(firstLeftOut, func(command []byte) bool {
 		summary, _ := meta.SummarizeEntry(command) // a newer version's command counts as a write
 		return summary.HasWrites
 	})
@@ -285,6 +290,9 @@ func (rep *RejoinReport) Refusal() error {
 	case rep.LeftOut > 0:
 		return refuse("the cluster was recovered from another node, and lacks up to %d later writes that this node has. %s %s",
 			rep.LeftOut, toKeepWrites, orForce)
+	case rep.Uncounted:
+		return refuse("the cluster was recovered from another node, and this node's state cannot be checked for later writes: %s. "+
+			"Correct that if you can. %s", rep.Unreadable, orForce)
 	case rep.Cluster == "" || rep.Removed || isUnused || livesElsewhere:
 		return nil
 	case len(rep.Others) == 0:
