@@ -25,13 +25,18 @@ func (s *Store) onFatal(err error) {
 }
 
 // CheckWAL begins to save the newest writes again if a WAL was deleted. It is cheap otherwise. If the whole database is
-// gone, it calls OnFatal, because further writes would go to deleted files.
+// gone or replaced, it calls OnFatal, because further writes would go to files that the next Open does not find.
 func (s *Store) CheckWAL() {
 	if !s.isWritable() {
 		return
 	}
 	if _, err := s.fs.Stat(s.path); isNotExist(err) {
 		s.onFatal(fmt.Errorf("%s was moved or deleted while the node was running: put it back before you start the node again", s.path))
+		return
+	}
+	if s.wal.files.IsFolderReplaced() {
+		s.onFatal(fmt.Errorf("another directory took the place of %s while the node was running, and only the original has the newest writes: "+
+			"put it back before you start the node again, and copy it only while the node is stopped", s.path))
 		return
 	}
 	s.wal.files.FlushIfDeleted(s.db)

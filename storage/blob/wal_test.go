@@ -131,28 +131,37 @@ func TestCloseOnAFullDiskKeepsTheWAL(t *testing.T) {
 
 func TestMovedStoreClosesWithoutLoss(t *testing.T) {
 	t.Parallel()
-	from, to, b := filepath.Join(t.TempDir(), "from"), filepath.Join(t.TempDir(), "to"), content(1, 300)
-	o := testOptions(vfs.Default)
-	o.FreeFloorBytes = -1
-	var fatal error
-	o.OnFatal = func(err error) { fatal = err }
-	s, err := Open(from, o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	put(t, s, b, Mark{Generation: 1})
-	if err := os.Rename(from, to); err != nil {
-		t.Fatal(err)
-	}
-	s.CheckWAL()
-	if fatal == nil {
-		t.Error("the store continues without its folder")
-	}
-	mustClose(t, s)
+	for name, isCopyInPlace := range map[string]bool{"moved": false, "swapped for its copy": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			from, to, copied := filepath.Join(t.TempDir(), "from"), filepath.Join(t.TempDir(), "to"), filepath.Join(t.TempDir(), "copy")
+			o := testOptions(vfs.Default)
+			o.FreeFloorBytes = -1
+			var fatal error
+			o.OnFatal = func(err error) { fatal = err }
+			s, err := Open(from, o)
+			must(t, err)
+			must(t, os.CopyFS(copied, os.DirFS(from)))
+			b := content(1, 300)
+			put(t, s, b, Mark{Generation: 1})
+			s.CheckWAL()
+			must(t, fatal)
 
-	s = openAt(t, vfs.Default, to)
-	mustHold(t, s, b)
-	mustClose(t, s)
+			must(t, os.Rename(from, to))
+			if isCopyInPlace {
+				must(t, os.Rename(copied, from))
+			}
+			s.CheckWAL()
+			if fatal == nil {
+				t.Error("the store continues without its folder")
+			}
+			mustClose(t, s)
+
+			s = openAt(t, vfs.Default, to)
+			mustHold(t, s, b)
+			mustClose(t, s)
+		})
+	}
 }
 
 // TestDeletedOlderWALIsSaved: Pebble starts with small memtables, and flushes them only when several have filled.

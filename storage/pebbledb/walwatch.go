@@ -27,8 +27,9 @@ type WALWatch struct {
 	memTableBytesMax uint64
 	sublevelsMax     int
 
-	mu    sync.Mutex // protects paths
-	paths map[string]bool
+	mu     sync.Mutex // protects the fields below
+	paths  map[string]bool
+	folder os.FileInfo // dir, when the first WAL was created; nil on a simulated file system
 }
 
 // WatchWALs changes the options with which the database in dir is about to be opened.
@@ -65,8 +66,22 @@ func (w *WALWatch) CanStartFlush(db DB) bool {
 	if _, err := w.fs.Stat(w.dir); err != nil { // the directory was moved, together with its WALs
 		return false
 	}
+	if w.IsFolderReplaced() { // the table would go to the new directory, and its name to the old one's manifest
+		return false
+	}
 	m := Unwrap(db).Metrics()
 	return m.MemTable.Size < w.memTableBytesMax && int(m.Levels[0].Sublevels) < w.sublevelsMax
+}
+
+// IsFolderReplaced reports whether the database's path leads to another directory than the one with its open files, such
+// as a copy, or a disk that was mounted over it.
+func (w *WALWatch) IsFolderReplaced() bool {
+	w.mu.Lock()
+	opened := w.folder
+	w.mu.Unlock()
+
+	now, err := os.Stat(w.dir)
+	return opened != nil && err == nil && !os.SameFile(opened, now)
 }
 
 // IsAnyDeleted reports whether something other than Pebble has deleted a WAL.
@@ -102,6 +117,9 @@ func (w *WALWatch) add(path string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.paths[path] = true
+	if w.folder == nil {
+		w.folder, _ = os.Stat(w.dir)
+	}
 }
 
 // IsWAL reports whether a file of a database is a WAL.
