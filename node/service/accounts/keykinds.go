@@ -37,6 +37,13 @@ func KindOfSecret(secret string) KeyKind {
 	return ""
 }
 
+// LooksLikeSecret reports whether a text has the form of a generated secret, rather than that of a key's id.
+func LooksLikeSecret(text string) bool {
+	kind := KindOfSecret(text)
+	isBareID := kind == KindS3Key && len(text) == len(s3IDPrefix)+s3IDSymbols
+	return kind != "" && !isBareID
+}
+
 // IsFullAccessKey reports whether a secret looks like a key of the kind [KindHashBinKey].
 func IsFullAccessKey(secret string) bool {
 	return strings.HasPrefix(secret, secretForms[APIHashBin].prefix)

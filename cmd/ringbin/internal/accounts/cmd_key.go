@@ -181,18 +181,26 @@ func dateOrNever(t *time.Time) string {
 	return t.Format(time.DateOnly)
 }
 
-// splitKeyOperands reads the operands "[ACCOUNT] ID". It refuses a secret as the ID, which would be sent in a URL.
-func splitKeyOperands(args []string) (account, id string, err error) {
-	id = args[len(args)-1]
+// splitKeyOperands reads the operands "[ACCOUNT] ID".
+func splitKeyOperands(args []string) (account, id string) {
 	if len(args) > 1 {
-		account = args[0]
+		return args[0], args[1]
+	}
+	return "", args[0]
+}
+
+// refuseSecretAsID keeps a secret out of URLs. An access key ID that its user has chosen can look like a secret, so it
+// passes if the list of credentials has it.
+func refuseSecretAsID(cmd *cobra.Command, c *client.Client, listPath, id string) error {
+	if !accounts.LooksLikeSecret(id) {
+		return nil
 	}
 
-	kind := accounts.KindOfSecret(id)
-	if kind != "" && kind != accounts.KindS3Key { // an access key ID has that form, too
-		return "", "", exitcode.Usagef(`nothing was changed, because the operand is a key's secret. Give its ID, which "ringbin key list --all" shows`)
+	keys, err := cli.FetchAllPages[credential](cmd.Context(), c, listPath, "credentials")
+	if err == nil && slices.ContainsFunc(keys, func(k credential) bool { return k.ID == id }) {
+		return nil
 	}
-	return account, id, nil
+	return exitcode.Usagef(`nothing was changed, because the operand is a key's secret. Give its ID, which "ringbin key list --all" shows`)
 }
 
 func keyGrantCommand() *cobra.Command {
@@ -213,12 +221,12 @@ func keyGrantCommand() *cobra.Command {
 			return exitcode.Usagef("scopes: required; pass lock, publish or both")
 		}
 
-		account, id, err := splitKeyOperands(args)
+		account, id := splitKeyOperands(args)
+		c, path, err := credentialsEndpoint(o, account)
 		if err != nil {
 			return err
 		}
-		c, path, err := credentialsEndpoint(o, account)
-		if err != nil {
+		if err := refuseSecretAsID(cmd, c, path, id); err != nil {
 			return err
 		}
 		path += "/" + url.PathEscape(id) + "/scopes"
@@ -285,15 +293,15 @@ func keyRevokeCommand() *cobra.Command {
 	cmd.Flags().BoolVar(&withCreated, "with-created", false, "also revoke the keys and tokens that were created with it")
 
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		account, id, err := splitKeyOperands(args)
-		if err != nil {
-			return err
-		}
+		account, id := splitKeyOperands(args)
 		c, path, err := credentialsEndpoint(o, account)
 		if err != nil && account == "" {
 			return fmt.Errorf(`%w. The operator runs "ringbin key revoke ACCOUNT ID"`, err)
 		}
 		if err != nil {
+			return err
+		}
+		if err := refuseSecretAsID(cmd, c, path, id); err != nil {
 			return err
 		}
 

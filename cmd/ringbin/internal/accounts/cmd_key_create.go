@@ -124,6 +124,9 @@ admin.`,
 		if in.Secret, err = cli.SecretOrFile("", "secret-file", secretFile); err != nil {
 			return err
 		}
+		if f.Changed("scopes") && len(in.Scopes) == 0 { // as from an unset variable
+			return exitcode.Usagef("scopes: is empty; name the permissions, or omit the option for a key that reads and writes")
+		}
 		if f.Changed("policy") {
 			if err := in.setPolicy(*policyFile); err != nil {
 				return err

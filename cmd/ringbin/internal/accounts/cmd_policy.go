@@ -149,10 +149,17 @@ func keyPolicyCommand() *cobra.Command {
 	run := addPolicyFlags(cmd)
 
 	setRunAsOwnerOrOperator(cmd, func(c *client.Client, base string, args []string) error {
-		if err := checkKeyOwner(cmd, c, args); err != nil {
+		account, id := splitKeyOperands(args)
+		var err error
+		if account == "" {
+			err = refuseSecretAsID(cmd, c, base+"/credentials", id)
+		} else {
+			err = checkKeyOwner(cmd, c, args)
+		}
+		if err != nil {
 			return err
 		}
-		return run(c, base+"/s3keys/"+url.PathEscape(args[len(args)-1]))
+		return run(c, base+"/s3keys/"+url.PathEscape(id))
 	})
 	return cmd
 }
