@@ -3894,6 +3894,14 @@ components:
             expired_uploads: {type: integer, format: int64, minimum: 0}
             incomplete: {type: boolean, description: "There was too much to count, so the figures are lower bounds"}
             warnings: {type: array, items: {type: string}, description: "The figures as sentences, which the operator should confirm"}
+        copies:
+          type: object
+          description: Absent unless a lower value of copies leaves content with fewer replicas
+          required: [contents, warnings]
+          additionalProperties: false
+          properties:
+            contents: {type: integer, format: int64, minimum: 0, description: Blobs that the cluster stores}
+            warnings: {type: array, items: {type: string}, description: "The effect as sentences, which the operator should confirm"}
         encryption:
           type: object
           description: Absent if s3.encryption stays the same

@@ -73,7 +73,7 @@ var contentAdviceCases = []adviceCase{
 	},
 	{
 		code: health.CodeSingleCopy, name: "by a setting", nodes: 3,
-		provoke: func(o *operator) { o.cli("settings", "set", "copies=1", "single_node_ok=true") },
+		provoke: func(o *operator) { o.cli("settings", "set", "copies=1", "single_node_ok=true", "--yes") },
 		follow: func(o *operator) {
 			o.run("settings set copies")
 			o.checkRedundancy()

@@ -50,7 +50,7 @@ var memberAdviceCases = []adviceCase{
 	{
 		code: health.CodeNodeDown, name: "lost, one of three with two replicas", nodes: 3, options: oneSpareNode,
 		provoke: func(o *operator) {
-			o.cli("settings", "set", "copies=2")
+			o.cli("settings", "set", "copies=2", "--yes")
 			o.WaitFor("two replicas", func() bool { return o.Status(0).R == 2 })
 			o.Lose(2)
 		},

@@ -122,6 +122,7 @@ type SettingsPlan struct {
 	ErasureCoding *health.CodingPlan `json:"erasure_coding,omitempty"` // nil: the scheme stays the same
 	Encryption    *EncryptionPlan    `json:"encryption,omitempty"`     // nil: s3.encryption stays the same
 	Grace         *GracePlan         `json:"deletion_grace,omitempty"` // nil: the grace period gets no shorter
+	Copies        *CopiesPlan        `json:"copies,omitempty"`         // nil: content gets no fewer replicas
 }
 
 // PlanSettings returns the effects of a patch, or the error with which [Service.SetSettings] would refuse it. It changes
@@ -136,7 +137,7 @@ func (s *Service) PlanSettings(ctx context.Context, c accounts.Caller, p meta.Se
 		return plan, s.state.Settings().InvalidSettingError(p, name)
 	}
 
-	if needsPlan(p) || p.DeletionGraceSeconds != nil {
+	if needsPlan(p) || p.DeletionGraceSeconds != nil || p.Copies != nil {
 		if err := s.reads.CatchUp(ctx); err != nil { // another node may just have changed the setting
 			return plan, err
 		}
@@ -155,6 +156,10 @@ func (s *Service) PlanSettings(ctx context.Context, c accounts.Caller, p meta.Se
 		if err != nil {
 			return plan, err
 		}
+	}
+
+	if p.Copies != nil {
+		plan.Copies = s.planCopies(*p.Copies)
 	}
 
 	if to := wantedEncryption(p); to != nil && to.String() != now.S3.Encryption.String() {

@@ -67,7 +67,8 @@ content would survive less, or if a member does not respond. Without a terminal,
 such a change needs --yes.
 
 Before it shortens deletion_grace_seconds, the command shows what can then no longer
-be undone, and asks. A script needs --yes if that is anything.
+be undone, and asks. A script needs --yes if that is anything. The same applies to
+a lower value of copies, if stored content would lose replicas.
 
 s3.encryption makes the cluster secret the key to the encrypted objects, so it is
 refused while a node reads that secret from its data directory.`,

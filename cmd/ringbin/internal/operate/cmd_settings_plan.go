@@ -23,9 +23,10 @@ const (
 	codingSetting     = "erasure_coding"
 	encryptionSetting = "s3.encryption"
 	graceSetting      = "deletion_grace_seconds"
+	copiesSetting     = "copies"
 )
 
-var plannedSettings = []string{codingSetting, encryptionSetting, graceSetting}
+var plannedSettings = []string{codingSetting, encryptionSetting, graceSetting, copiesSetting}
 
 // confirmPlan prints what a patch of the settings does to the content. If the plan has warnings, it needs `yes` or a
 // confirmation in a terminal.
@@ -88,7 +89,7 @@ func fetchPlan(ctx context.Context, c *client.Client, patch map[string]any) (pla
 }
 
 // describePlan returns the sentences of a plan, and the settings whose change needs confirmation. A script needs none
-// for a shorter grace period that makes nothing final, as when it sets up a cluster.
+// for a shorter grace period that makes nothing final, or for fewer replicas of nothing, as when it sets up a cluster.
 func describePlan(plan operations.SettingsPlan, isTerminal bool) (lines, risky []string) {
 	if plan.Encryption != nil {
 		lines = plan.Encryption.Summary
@@ -105,6 +106,13 @@ func describePlan(plan operations.SettingsPlan, isTerminal bool) (lines, risky [
 		lines = slices.Concat(lines, plan.Grace.Warnings)
 		if isTerminal || plan.Grace.GraceLoss != (meta.GraceLoss{}) {
 			risky = append(risky, graceSetting)
+		}
+	}
+
+	if plan.Copies != nil {
+		lines = slices.Concat(lines, plan.Copies.Warnings)
+		if isTerminal || plan.Copies.Contents > 0 {
+			risky = append(risky, copiesSetting)
 		}
 	}
 	return lines, risky
