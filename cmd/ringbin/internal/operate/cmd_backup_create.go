@@ -5,12 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 
 	"github.com/spf13/cobra"
 
 	"ringbin/api/client"
 	"ringbin/cmd/ringbin/internal/cli"
 	"ringbin/node/backup"
+	"ringbin/node/datadir"
 )
 
 // errBackupIncomplete makes the command exit with a failure status when a backup lacks
@@ -51,6 +53,8 @@ it was deleted again.` + aboutLocations,
 			return err
 		}
 
+		mentionSecretInDataDir(cmd, o.SecretFile)
+
 		b.Dir = args[0]
 		b.Source = source
 		b.Logger = cli.OfflineLogger(cmd)
@@ -69,6 +73,14 @@ it was deleted again.` + aboutLocations,
 		return reportBackup(cmd.Context(), cmd, source, b.CreateOptions, r)
 	}
 	return cmd
+}
+
+// mentionSecretInDataDir advises a copy of a secret file that would be lost together with the node.
+func mentionSecretInDataDir(cmd *cobra.Command, secretFile string) {
+	isInDataDir := secretFile != "" && datadir.PeekIdentity(filepath.Dir(secretFile)).Node != ""
+	if isInDataDir {
+		cli.PrintNotice(cmd, "a restore needs the cluster secret, which backups do not contain: keep a copy of %s on another machine", secretFile)
+	}
 }
 
 // reportBackup tells the cluster and the user about a new backup. It returns an error if something was left undone.

@@ -174,7 +174,7 @@ be the only copy of acknowledged writes, so start the other members first.`,
 			Is  string `json:"is"`
 		}{string(was), string(is)}
 		return cli.PrintResult(cmd, v, func(w io.Writer) {
-			_, _ = fmt.Fprintf(w, "%s is %s now; start it with --join, and with --replace %[1]s if the cluster lists that member as down\n", v.Was, v.Is)
+			_, _ = fmt.Fprintf(w, "%s is %s now; start it with --join, and with --replace NAME if the cluster still lists the old member under that name\n", v.Was, v.Is)
 		})
 	}
 	return cmd
