@@ -16,7 +16,7 @@ export GOFLAGS := $(strip -trimpath -tags=$(TAGS) -gcflags=all=-dwarf=false $(GO
 
 .PHONY: help changed docs dev build install dist boxes try-containers try-kubernetes try-install try-cluster try-postfix drill test check race race-quick precompile lint mistakes chaos soak matrix mutants sim power-cuts growths histories moments stops screens images fixtures upgrade suites bench compare scale fuzz clean
 
-dev: build ## three nodes on loopback, with an account, a key and curl lines
+dev: build ## three nodes on loopback, with an account and its keys
 	./bin/ringbin dev --data-dir ./dev
 
 help: ## this list

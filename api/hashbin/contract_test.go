@@ -31,7 +31,7 @@ func TestDocument(t *testing.T) {
 		"Location.object", "Location.stale", "LocatedContent.part", "LocatedContent.partition", "LocatedCopy.zone", "LocatedCopy.shard", "LocatedCopy.offline_drives",
 		"LocatedObject.version", "LocatedObject.parts", "LocatedObject.encrypted", "LocatedObject.delete_marker", "LocatedObject.taken_down",
 		"Cluster.coding", "Coding.margin", "Coding.any_lost", "Coding.obstacle", "Coding.drives_tested", "Move.obstacle", "Held.accepted",
-		"SettingsPlan.erasure_coding", "SettingsPlan.encryption", "SettingsPlan.deletion_grace",
+		"SettingsPlan.erasure_coding", "SettingsPlan.encryption", "SettingsPlan.deletion_grace", "SettingsPlan.copies",
 		"Member.shards", "Member.shard_bytes", "Member.removal_cost", "Member.upload_outage", "DownMember.has_shards", "DownMember.replaced_by", "DownMember.stranded_drives",
 		"Cluster.findings", "Finding.count", "Finding.since", "Finding.members", "DownMember.removable", "DownMember.secret_differs",
 		"Member.drives", "Member.data_dir_free_bytes", "Member.data_dir_total_bytes", "Drive.id", "Drive.reason", "Drive.unlisted", "Drive.scrubbed",
