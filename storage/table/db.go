@@ -303,6 +303,14 @@ func Rehash(r Reader, stop func() error) (rows map[byte]int64, wrong []byte) {
 // Flush makes all changes durable that were applied before the call.
 func (d *DB) Flush() error {
 	defer d.HoldOpen()()
+	return d.flushInPlace()
+}
+
+// flushInPlace writes no table into a directory that has replaced the database's own, whose manifest would name it.
+func (d *DB) flushInPlace() error {
+	if d.wals.IsFolderReplaced() {
+		return fmt.Errorf("another directory took the place of %s", d.dir)
+	}
 	return d.db.Flush()
 }
 
@@ -328,7 +336,7 @@ func (d *DB) Close() error {
 	}
 	_, err := d.opts.FS.Stat(d.dir) // a flush would crash in Pebble if the directory was moved
 	if err == nil {
-		err = d.db.Flush()
+		err = d.flushInPlace()
 	}
 	return errors.Join(err, d.db.Close())
 }

@@ -2,6 +2,8 @@ package table
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -55,4 +57,36 @@ func TestDeletedWALLeavesNoGap(t *testing.T) {
 			}
 		}))
 	})
+}
+
+func TestSwappedDirectoryStaysWhole(t *testing.T) {
+	t.Parallel()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	path, original := filepath.Join(t.TempDir(), "db"), filepath.Join(t.TempDir(), "original")
+	d, err := Open(path, testOptions(vfs.Default))
+	must(err)
+	x := d.Begin()
+	x.Set([]byte{testTable, 1}, []byte("row"))
+	_, err = d.Commit(x, Position{Index: 1, Term: 1})
+	must(errors.Join(err, x.Close()))
+
+	must(os.Rename(path, original))
+	must(os.MkdirAll(filepath.Join(path, d.name), 0o700))
+	if d.Flush() == nil || d.Close() == nil {
+		t.Error("it flushes into the other directory")
+	}
+
+	d, err = Open(original, testOptions(vfs.Default))
+	must(err)
+	defer func() { must(d.Close()) }()
+	must(d.View(func(r Reader) {
+		if rows := len(contents(r)); rows != 1 {
+			t.Errorf("%d rows", rows)
+		}
+	}))
 }
