@@ -47,7 +47,7 @@ type RejoinReport struct {
 	LeftOut int `json:"writes_left_out,omitempty"`
 	// MissedRecoveries counts the recoveries since this node's log ended. After several, LeftOut may be too low.
 	MissedRecoveries uint64 `json:"missed_recoveries,omitempty"`
-	// Uncounted says that the cluster was recovered, and that this node has a log whose later writes could not be counted.
+	// Uncounted is true if the cluster was recovered, and the later writes in this node's log could not be counted.
 	Uncounted bool `json:"writes_uncounted,omitempty"`
 
 	end      cluster.LogEnd // zero unless the log and the metadata are intact
