@@ -1,6 +1,7 @@
 package blob
 
 import (
+	"errors"
 	"fmt"
 	"sync/atomic"
 
@@ -30,13 +31,9 @@ func (s *Store) CheckWAL() {
 	if !s.isWritable() {
 		return
 	}
-	if _, err := s.fs.Stat(s.path); isNotExist(err) {
-		s.onFatal(fmt.Errorf("%s was moved or deleted while the node was running: put it back before you start the node again", s.path))
-		return
-	}
-	if s.wal.files.IsFolderReplaced() {
-		s.onFatal(fmt.Errorf("another directory took the place of %s while the node was running, and only the original has the newest writes: "+
-			"put it back before you start the node again, and copy it only while the node is stopped", s.path))
+	if err := s.wal.files.CheckFolder(); errors.Is(err, pebbledb.ErrDisplaced) {
+		s.onFatal(fmt.Errorf("%w, and only the original has the newest writes: "+
+			"put it back before you start the node again, and move or copy it only while the node is stopped", err))
 		return
 	}
 	s.wal.files.FlushIfDeleted(s.db)

@@ -2,6 +2,7 @@ package pebbledb
 
 import (
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"os"
@@ -63,19 +64,28 @@ func (w *WALWatch) FlushIfDeleted(db DB) {
 
 // CanStartFlush reports false if Pebble would panic or block instead of starting a new WAL.
 func (w *WALWatch) CanStartFlush(db DB) bool {
-	if _, err := w.fs.Stat(w.dir); err != nil { // the directory was moved, together with its WALs
-		return false
-	}
-	if w.IsFolderReplaced() { // the table would go to the new directory, and its name to the old one's manifest
+	if w.CheckFolder() != nil {
 		return false
 	}
 	m := Unwrap(db).Metrics()
 	return m.MemTable.Size < w.memTableBytesMax && int(m.Levels[0].Sublevels) < w.sublevelsMax
 }
 
-// IsFolderReplaced reports whether the database's path leads to another directory than the one with its open files, such
-// as a copy, or a disk that was mounted over it.
-func (w *WALWatch) IsFolderReplaced() bool {
+// ErrDisplaced means that a database's path no longer leads to the directory with its open files.
+var ErrDisplaced = errors.New("the directory was moved, deleted or replaced while the node was running")
+
+// CheckFolder returns an error unless the database's path leads to the directory with its open files. A flush needs that:
+// without a directory Pebble panics, and with another one, such as a copy or a disk that was mounted over it, the table
+// would go to the new directory and its name to the old one's manifest.
+func (w *WALWatch) CheckFolder() error {
+	_, err := w.fs.Stat(w.dir)
+	if errors.Is(err, os.ErrNotExist) || w.isFolderReplaced() {
+		return fmt.Errorf("%s: %w", w.dir, ErrDisplaced)
+	}
+	return err
+}
+
+func (w *WALWatch) isFolderReplaced() bool {
 	w.mu.Lock()
 	opened := w.folder
 	w.mu.Unlock()

@@ -306,10 +306,9 @@ func (d *DB) Flush() error {
 	return d.flushInPlace()
 }
 
-// flushInPlace writes no table into a directory that has replaced the database's own, whose manifest would name it.
 func (d *DB) flushInPlace() error {
-	if d.wals.IsFolderReplaced() {
-		return fmt.Errorf("another directory took the place of %s", d.dir)
+	if err := d.wals.CheckFolder(); err != nil {
+		return err
 	}
 	return d.db.Flush()
 }
@@ -334,10 +333,7 @@ func (d *DB) Close() error {
 	if d.opts.ReadOnly {
 		return d.db.Close()
 	}
-	_, err := d.opts.FS.Stat(d.dir) // a flush would crash in Pebble if the directory was moved
-	if err == nil {
-		err = d.flushInPlace()
-	}
+	err := d.flushInPlace()
 	return errors.Join(err, d.db.Close())
 }
 
