@@ -102,14 +102,19 @@ func checkKeyOwner(cmd *cobra.Command, c *client.Client, args []string) error {
 	}
 
 	owner, id := args[0], args[1]
-	keys, err := cli.FetchAllPages[credential](cmd.Context(), c, accountPath(owner)+"/credentials", "credentials")
-	if err != nil {
+	isListed, err := isKeyListed(cmd, c, accountPath(owner)+"/credentials", id)
+	switch {
+	case err != nil || isListed:
 		return err
+	case accounts.LooksLikeSecret(id):
+		return errSecretAsID
 	}
-	if !slices.ContainsFunc(keys, func(k credential) bool { return k.ID == id }) {
-		return exitcode.Attach(exitcode.NotFound, fmt.Errorf(`%s has no key %q: "ringbin key list %[1]s" shows its keys`, owner, id))
-	}
-	return nil
+	return exitcode.Attach(exitcode.NotFound, fmt.Errorf(`%s has no key %q: "ringbin key list %[1]s" shows its keys`, owner, id))
+}
+
+func isKeyListed(cmd *cobra.Command, c *client.Client, listPath, id string) (bool, error) {
+	keys, err := cli.FetchAllPages[credential](cmd.Context(), c, listPath, "credentials")
+	return slices.ContainsFunc(keys, func(k credential) bool { return k.ID == id }), err
 }
 
 func keyListCommand() *cobra.Command {
@@ -189,6 +194,8 @@ func splitKeyOperands(args []string) (account, id string) {
 	return "", args[0]
 }
 
+var errSecretAsID = exitcode.Usagef(`nothing was changed, because the operand is a key's secret. Give its ID, which "ringbin key list --all" shows`)
+
 // refuseSecretAsID keeps a secret out of URLs. An access key ID that its user has chosen can look like a secret, so it
 // passes if the list of credentials has it.
 func refuseSecretAsID(cmd *cobra.Command, c *client.Client, listPath, id string) error {
@@ -196,11 +203,11 @@ func refuseSecretAsID(cmd *cobra.Command, c *client.Client, listPath, id string)
 		return nil
 	}
 
-	keys, err := cli.FetchAllPages[credential](cmd.Context(), c, listPath, "credentials")
-	if err == nil && slices.ContainsFunc(keys, func(k credential) bool { return k.ID == id }) {
-		return nil
+	isListed, err := isKeyListed(cmd, c, listPath, id)
+	if err != nil || isListed {
+		return err
 	}
-	return exitcode.Usagef(`nothing was changed, because the operand is a key's secret. Give its ID, which "ringbin key list --all" shows`)
+	return errSecretAsID
 }
 
 func keyGrantCommand() *cobra.Command {

@@ -14,6 +14,7 @@ import (
 	"ringbin/cmd/internal/exitcode"
 	"ringbin/cmd/ringbin/internal/cli"
 	"ringbin/node/optionfile"
+	"ringbin/node/service/accounts"
 )
 
 // storedPolicy is the policy of a key or a bucket as the API returns it.
@@ -151,10 +152,13 @@ func keyPolicyCommand() *cobra.Command {
 	setRunAsOwnerOrOperator(cmd, func(c *client.Client, base string, args []string) error {
 		account, id := splitKeyOperands(args)
 		var err error
-		if account == "" {
-			err = refuseSecretAsID(cmd, c, base+"/credentials", id)
-		} else {
+		switch {
+		case account != "":
 			err = checkKeyOwner(cmd, c, args)
+		case base == keysPath(false):
+			err = refuseSecretAsID(cmd, c, base+"/credentials", id)
+		case accounts.LooksLikeSecret(id): // the operator can list the keys of only one account
+			err = fmt.Errorf("%w. If this is the ID, also give the ACCOUNT", errSecretAsID)
 		}
 		if err != nil {
 			return err
