@@ -14,7 +14,7 @@ export GO PREFIX DESTDIR VERSION TARGETS
 TAGS := $(shell GO='$(GO)' sh cmd/ringbin/package/tags.sh)
 export GOFLAGS := $(strip -trimpath -tags=$(TAGS) -gcflags=all=-dwarf=false $(GOFLAGS))
 
-.PHONY: help changed docs dev build install dist boxes try-containers try-kubernetes try-install try-cluster try-postfix drill test check race race-quick precompile lint mistakes chaos soak matrix mutants sim power-cuts growths histories moments stops screens images fixtures upgrade suites bench compare scale fuzz clean
+.PHONY: help changed docs dev build install dist boxes try-containers try-kubernetes try-install try-cluster try-postfix drill test check race race-quick precompile lint mistakes chaos soak matrix mutants sim power-cuts growths histories moments stops screens images fixtures floor upgrade suites bench compare scale fuzz clean
 
 dev: build ## three nodes on loopback, with an account and its keys
 	./bin/ringbin dev --data-dir ./dev
@@ -120,7 +120,7 @@ race-quick: ## the quick tests of RACE_PACKAGES with the race detector
 precompile: export GOGC := 300
 precompile: ## fills the build cache for the targets that compile with other flags or from other sources
 	$(GO) list -export ./cmd/ringbin >/dev/null
-	for release in $(LAST_RELEASE) $(REFUSED_RELEASE); do $(WITH_RELEASE) $$release true; done
+	$(WITH_RELEASE) $(LAST_RELEASE) true
 	$(GO) list -export -test $(RACE_QUICK) >/dev/null
 
 # The linter opens files with cgo at the path where they were compiled, which can be another clone. A compiler flag that
@@ -210,9 +210,13 @@ WITH_RELEASE    := GO=$(GO) sh testcluster/release/with-release.sh
 fixtures: ## data written by RELEASE, kept as test data: run it once for each release, see docs/internals/development.md
 	RINGBIN_FIXTURES=1 $(WITH_RELEASE) $(or $(RELEASE),$(error RELEASE=... must name a commit or tag)) $(GO) test -vet=off -count=1 -v -timeout 20m -run TestMakeFixtures ./testcluster/release
 
-upgrade: ## both ways to upgrade, and the dialogues, commands and Go program of the last release
+floor: ## the upgrades from the release before the last, and the mistakes beside them; a part of make upgrade
 	$(WITH_RELEASE) $(REFUSED_RELEASE) sh -c 'RINGBIN_REFUSED_BIN=$$RINGBIN_RELEASE_BIN $(WITH_RELEASE) $(LAST_RELEASE) \
-		$(GO) test -vet=off -count=1 -v -timeout 30m -run "^TestUpgrade" ./testcluster/release'
+		$(GO) test -vet=off -count=1 -v -timeout 30m -run "^TestUpgradeFromBelowFloor" ./testcluster/release'
+
+upgrade: floor ## both ways to upgrade, and the dialogues, commands and Go program of the last release
+	$(WITH_RELEASE) $(LAST_RELEASE) \
+		$(GO) test -vet=off -count=1 -v -timeout 30m -run '^TestUpgrade' -skip '^TestUpgradeFromBelowFloor' ./testcluster/release
 	$(WITH_RELEASE) $(LAST_RELEASE) \
 		$(GO) test -vet=off -count=1 -parallel 4 -timeout 20m $(TEST_FLAGS) -run '^TestDialogues' ./api/hashbin ./api/paste69 ./api/jsonbin ./api/pastewizard ./api/s3
 

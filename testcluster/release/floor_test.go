@@ -25,7 +25,7 @@ import (
 	"ringbin/testcluster/testenv"
 )
 
-// refusedBin is the program of the newest release below the floor. "make upgrade" builds it.
+// refusedBin is the program of the newest release below the floor. "make floor" builds it.
 var refusedBin = os.Getenv("RINGBIN_REFUSED_BIN")
 
 // exitWait limits how long a node may run if it must refuse to.
