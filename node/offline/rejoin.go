@@ -19,7 +19,6 @@ import (
 	"ringbin/node/internal/addresses"
 	"ringbin/node/optionfile"
 	"ringbin/storage"
-	"ringbin/storage/drive"
 	"ringbin/storage/meta"
 	"ringbin/storage/table"
 )
@@ -53,7 +52,6 @@ type RejoinReport struct {
 
 	end      cluster.LogEnd // zero unless the log and the metadata are intact
 	recovery peer.Recovery  // the cluster's last one, if a member has removed this node
-	isFull   bool           // the state is unreadable only for lack of space for its copy
 }
 
 // RejoinOptions are the options of [CheckRejoin].
@@ -96,7 +94,7 @@ func CheckRejoin(ctx context.Context, o RejoinOptions) (RejoinReport, error) {
 	}
 	rep.Damaged = isStateDamaged(ctx, d)
 	if err := rep.readState(ctx, r); err != nil {
-		rep.recordUnreadable(err)
+		rep.Unreadable = explainFullDisk(d, err).Error()
 	}
 	responding := rep.probeMembers(ctx, id)
 	if err := rep.askMembers(ctx, o, responding); err != nil {
@@ -108,16 +106,11 @@ func CheckRejoin(ctx context.Context, o RejoinOptions) (RejoinReport, error) {
 
 	if rep.Unreadable == "" {
 		if err := rep.countWritesLeftOut(r); err != nil {
-			rep.recordUnreadable(err)
+			rep.Unreadable = explainFullDisk(d, err).Error()
 		}
 	}
 	rep.Uncounted = rep.Unreadable != "" && d.HasEntries(datadir.Raft)
 	return rep, ctx.Err()
-}
-
-func (rep *RejoinReport) recordUnreadable(reason error) {
-	rep.Unreadable = reason.Error()
-	rep.isFull = drive.IsFull(reason)
 }
 
 // countWritesLeftOut counts the writes that the replayed log has from the index at which another node was recovered.
@@ -298,12 +291,8 @@ func (rep *RejoinReport) Refusal() error {
 		return refuse("the cluster was recovered from another node, and lacks up to %d later writes that this node has. %s %s",
 			rep.LeftOut, toKeepWrites, orForce)
 	case rep.Uncounted:
-		step := "Correct that if you can"
-		if rep.isFull {
-			step = "Free some space, and run the command again"
-		}
-		return refuse("the cluster was recovered from another node, and this node's state cannot be checked for later writes: %s. %s. %s",
-			rep.Unreadable, step, orForce)
+		return refuse("the cluster was recovered from another node, and this node's state cannot be checked for later writes. "+
+			"Correct the cause if you can: %s. %s", rep.Unreadable, orForce)
 	case rep.Cluster == "" || rep.Removed || isUnused || livesElsewhere:
 		return nil
 	case len(rep.Others) == 0:

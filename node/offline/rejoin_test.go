@@ -37,7 +37,7 @@ func TestRejoinNeedsEvidence(t *testing.T) {
 		"removed":               {RejoinReport{Discards: used, Others: two, Removed: true}, permitted},
 		"missed a recovery":     {RejoinReport{Discards: used, Others: two, Removed: true, MissedRecoveries: 1}, permitted},
 		"missed two recoveries": {RejoinReport{Discards: used, Others: two, Removed: true, MissedRecoveries: 2}, "may lack later writes"},
-		"no room to count":      {RejoinReport{Others: two, Removed: true, Uncounted: true, isFull: true}, "Free some space"},
+		"cause of no count":     {RejoinReport{Others: two, Removed: true, Uncounted: true, Unreadable: "no space"}, "if you can: no space."},
 		"uncounted writes":      {RejoinReport{Others: two, Removed: true, Uncounted: true}, "cannot be checked for later writes"},
 		"after a handover":      {RejoinReport{Discards: used, Others: two, Successor: "s"}, permitted},
 		"damaged, alone of two": {RejoinReport{Damaged: true, Others: one}, "the last writes"},
