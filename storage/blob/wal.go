@@ -33,7 +33,7 @@ func (s *Store) CheckWAL() {
 	}
 	if err := s.wal.files.CheckFolder(); errors.Is(err, pebbledb.ErrDisplaced) {
 		s.onFatal(fmt.Errorf("%w, and only the original has the newest writes: "+
-			"put it back before you start the node again, and move or copy it only while the node is stopped", err))
+			"unless it was deleted, put it back before you start the node again, and move or copy it only while the node is stopped", err))
 		return
 	}
 	s.wal.files.FlushIfDeleted(s.db)

@@ -76,6 +76,10 @@ func TestSwappedDirectoryStaysWhole(t *testing.T) {
 	must(errors.Join(err, x.Close()))
 
 	must(os.Rename(path, original))
+	if err := d.Flush(); !errors.Is(err, pebbledb.ErrDisplaced) {
+		t.Errorf("a flush without a directory: %v", err)
+	}
+
 	must(os.MkdirAll(filepath.Join(path, d.name), 0o700))
 	if d.Flush() == nil || d.Close() == nil {
 		t.Error("it flushes into the other directory")
