@@ -29,8 +29,15 @@ const (
 	listPage        = 40 // so that lists have several pages
 )
 
-// firstPart is the data that every multipart upload sends as part 1. Nodes deduplicate it, so it is stored only once.
+// firstPart is the data that every multipart upload sends as part 1. Nodes deduplicate it unless they encrypt it.
 var firstPart = make([]byte, firstPartBytes)
+
+// The pace of encrypted first parts. Each is stored separately, and disks that can fail are in memory, which
+// unpaced clients would fill in minutes.
+const (
+	encryptedPartInterval = 10 * time.Second
+	encryptedPartBurst    = 8
+)
 
 // Bucket is an S3 bucket that one client uses, with the objects that the client expects in it.
 type Bucket struct {
@@ -175,7 +182,8 @@ func (cl *worker) putMultipartObject(b *Bucket, name string) error {
 		return fmt.Errorf("begin an upload: %w %d %s", err, a.Status, a.Body)
 	}
 	parts := [][]byte{cl.randomBytes(1 + cl.r.IntN(objectBytesMax))}
-	if cl.r.IntN(firstPartsEvery) == 0 {
+	isEncrypted := a.Header.Get("X-Amz-Server-Side-Encryption") != ""
+	if cl.r.IntN(firstPartsEvery) == 0 && (!isEncrypted || cl.w.encryptedParts.Allow()) {
 		parts = [][]byte{firstPart, parts[0]}
 	}
 	type part struct {

@@ -18,6 +18,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/sync/semaphore"
+	"golang.org/x/time/rate"
 
 	"ringbin/node"
 	"ringbin/storage"
@@ -67,6 +68,8 @@ type Clients struct {
 	paused  atomic.Bool
 	group   errgroup.Group
 	gate    *semaphore.Weighted // an operation holds 1, and Pause wholeGate; waiting for a mutex would stop virtual time
+
+	encryptedParts *rate.Limiter // see encryptedPartInterval
 
 	started       atomic.Int64 // number of clients
 	uploadedBytes atomic.Int64 // bytes uploaded
@@ -204,6 +207,7 @@ func newClients(tb testing.TB, nodes Nodes, factory *client.Factory, p profile) 
 	return &Clients{
 		History: history.New(), tb: tb, nodes: nodes, factory: factory, profile: p,
 		running: running, stop: stop, gate: semaphore.NewWeighted(wholeGate), start: time.Now(), deleted: map[storage.CID]bool{},
+		encryptedParts: rate.NewLimiter(rate.Every(encryptedPartInterval), encryptedPartBurst),
 	}
 }
 
