@@ -3,6 +3,7 @@ package testcluster_test
 import (
 	"cmp"
 	"os"
+	"runtime/debug"
 	"strconv"
 	"strings"
 	"sync"
@@ -27,6 +28,10 @@ const (
 	refillWhole  = 64 << 20
 )
 
+// longChaosGCPercent applies to longer runs than chaosWhole. Their disks take gigabytes of the heap, which the default
+// would double. Files have no pointers, so the further collections are cheap.
+const longChaosGCPercent = 25
+
 // TestChaos causes faults one after the other, in a random order drawn from a
 // seed, while clients work. All checks run at the end.
 func TestChaos(t *testing.T) {
@@ -44,6 +49,10 @@ func TestChaos(t *testing.T) {
 			o.Kinds, o.RetriedLeast, o.RefillBytes = 0, retriedWhole, refillWhole
 			options.Later = 1
 		}
+	}
+	if o.Time > chaosWhole {
+		previous := debug.SetGCPercent(longChaosGCPercent)
+		defer debug.SetGCPercent(previous)
 	}
 	if s := os.Getenv("RINGBIN_CHAOS_FAULTS"); s != "" {
 		o.Only = strings.Split(s, ",")
