@@ -164,6 +164,33 @@ func TestMovedStoreClosesWithoutLoss(t *testing.T) {
 	}
 }
 
+func TestReclaimFlushesNothingIntoAnotherDirectory(t *testing.T) {
+	t.Parallel()
+	path, moved, other := filepath.Join(t.TempDir(), "path"), filepath.Join(t.TempDir(), "moved"), filepath.Join(t.TempDir(), "other")
+	o := testOptions(vfs.Default)
+	o.FreeFloorBytes = -1
+	s, err := Open(path, o)
+	must(t, err)
+	completeIndex(t, s)
+	must(t, s.db.Flush())
+	must(t, os.MkdirAll(filepath.Join(other, storeDBDir), 0o700))
+	b := content(1, 300)
+	put(t, s, b, Mark{Generation: 1})
+
+	must(t, os.Rename(path, moved))
+	must(t, os.Rename(other, path))
+	s.SetFull(true)               // only then does Reclaim flush
+	_, _ = s.Reclaim(t.Context()) // it may miss the tables
+	mustClose(t, s)
+
+	if names, err := vfs.Default.List(filepath.Join(path, storeDBDir)); err != nil || len(names) > 0 {
+		t.Errorf("the other directory has got %v (%v)", names, err)
+	}
+	s = openAt(t, vfs.Default, moved)
+	mustHold(t, s, b)
+	mustClose(t, s)
+}
+
 // TestDeletedOlderWALIsSaved: Pebble starts with small memtables, and flushes them only when several have filled.
 func TestDeletedOlderWALIsSaved(t *testing.T) {
 	t.Parallel()
