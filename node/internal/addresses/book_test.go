@@ -7,6 +7,7 @@ import (
 
 	"ringbin/cluster"
 	"ringbin/node/datadir"
+	"ringbin/node/health"
 	"ringbin/node/httpserver"
 	"ringbin/node/internal/faults"
 	"ringbin/node/internal/localview"
@@ -101,14 +102,33 @@ func TestLaterOfTwoRunningRivalsStops(t *testing.T) {
 	}
 }
 
+// A node with other members keeps running beside a rival, so only its health tells the operator.
+func TestRivalInJoinListIsReported(t *testing.T) {
+	t.Parallel()
+	v, _ := viewtest.New(t)
+	addr := "127.0.0.1:1" // never dialed
+	viewtest.Must(t, v.Dir.UpdateIdentity(func(id *datadir.Identity) {
+		id.Cluster, id.Join, id.Removed = "c", &addr, []storage.NodeID{"other"}
+		id.Peers = map[storage.NodeID]string{"peer": "127.0.0.1:2"}
+	}))
+	ab := newTestAddressBook(t, v, addr)
+
+	ab.recordHello(addr, cluster.HelloReply{
+		Self: cluster.Candidate{ID: "other"}, ClusterID: "c", Run: cluster.ProcessRun{Since: 1}, Removed: true,
+	})
+	if reason, unready := ab.WrongClusterReasons(); reason.Code != health.CodeForeignJoin || unready {
+		t.Errorf("got %+v, unready %t; want %s on a ready node", reason, unready, health.CodeForeignJoin)
+	}
+}
+
 // newTestAddressBook returns an address book for ports on the loopback interface.
-func newTestAddressBook(t *testing.T, v *localview.View) *Book {
+func newTestAddressBook(t *testing.T, v *localview.View, join ...string) *Book {
 	t.Helper()
 	trust := viewtest.Trust(t, cluster.NewSecret())
 	identity, err := trust.IssueIdentity(v.SelfID())
 	viewtest.Must(t, err)
 	return New(t.Context(), Options{
-		View: v, Config: Config{Network: httpserver.System{}},
+		View: v, Config: Config{Join: join, Network: httpserver.System{}},
 		Trust: trust, Identity: identity, Listeners: viewtest.Listen(t), Faults: faults.New(v.Logger, nil),
 	})
 }
