@@ -14,6 +14,7 @@ import (
 	"ringbin/testcluster/client"
 	"ringbin/testcluster/processes"
 	"ringbin/testcluster/testenv"
+	"ringbin/testcluster/wait"
 )
 
 // rot describes damage to one kind of file.
@@ -70,7 +71,12 @@ func filesRot(t *testing.T, bin string) {
 	const at = 1
 	for _, r := range kinds {
 		t.Run(r.kind, func(t *testing.T) {
-			upload(10, 2<<10)
+			// The metadata's log stays empty until its buffer has filled.
+			wait.For(t, uploadMax, "content in the file", func() bool {
+				upload(10, 2<<10)
+				_, size := largestFile(t, p.Dir(at), r.glob)
+				return size > 0
+			})
 			p.Kill(at)
 			mend := flip(t, p.Dir(at), r)
 			logged := len(p.LogText(at))
@@ -109,9 +115,6 @@ func observe(t *testing.T, p *processes.Cluster, at int, key string) string {
 		t.Error(err)
 	}
 	for _, cid := range p.Acked() {
-		if ended, err := p.EndedWithin(at, 0); ended {
-			return fmt.Sprintf("stopped while it served (%v): %s", err, lastError(p.LogText(at)))
-		}
 		if _, err := p.Client(at, "").Get(cid); errors.Is(err, client.ErrWrongContent) {
 			wrong++
 		} else if err != nil {
@@ -124,10 +127,17 @@ func observe(t *testing.T, p *processes.Cluster, at int, key string) string {
 	if wrong > 0 {
 		t.Errorf("I2: %d complete answers with wrong bytes", wrong)
 	}
+
+	// A node that finds the damage late closes its ports some time before it exits.
+	reasons, err := p.Reasons(at)
+	if refused > 0 || err != nil {
+		if ended, exit := p.EndedWithin(at, testenv.Scale(uploadMax)); ended {
+			return fmt.Sprintf("stopped while it served (%v): %s", exit, lastError(p.LogText(at)))
+		}
+	}
 	if refused > 0 {
 		t.Errorf("I17: %d of %d reads refused, with two good copies elsewhere", refused, len(p.Acked()))
 	}
-	reasons, err := p.Reasons(at)
 	if err != nil {
 		return "serves; " + err.Error()
 	}
@@ -147,20 +157,27 @@ func lastError(log string) string {
 	return last[:min(len(last), 400)]
 }
 
-// flip flips bits in the largest file of a kind. mend flips them back.
-func flip(t *testing.T, dir string, r rot) (mend func()) {
+// largestFile returns the largest match of a pattern in a data directory.
+func largestFile(t *testing.T, dir, glob string) (name string, size int64) {
 	t.Helper()
-	names, err := filepath.Glob(filepath.Join(dir, r.glob))
+	names, err := filepath.Glob(filepath.Join(dir, glob))
 	if err != nil || len(names) == 0 {
-		t.Fatalf("no %s: %v", r.glob, err)
+		t.Fatalf("no %s: %v", glob, err)
 	}
-	name, size := "", int64(-1)
+	size = -1
 	for _, n := range names {
 		aside := strings.Contains(n, "/db.") // the node has set this database aside
 		if st, err := os.Stat(n); err == nil && st.Size() > size && !aside {
 			name, size = n, st.Size()
 		}
 	}
+	return name, size
+}
+
+// flip flips bits in the largest file of a kind. mend flips them back.
+func flip(t *testing.T, dir string, r rot) (mend func()) {
+	t.Helper()
+	name, _ := largestFile(t, dir, r.glob)
 	b, err := os.ReadFile(name)
 	if err != nil {
 		t.Fatal(err)
