@@ -139,7 +139,7 @@ lint: ## the linters, and the rules for imports, chains of errors, error codes a
 CHAOS_TIME ?= 60s
 RETRIED_WRITES ?= 10000
 # make check skips the tests in CHAOS_ONLY or runs them briefly. It runs those in CHAOS_ALSO just as make chaos does.
-CHAOS_ONLY  := TestChaos$$|TestChaosBilling|TestChaosRetries|TestRetries|TestExpiry|TestGossip|TestBridge|TestLeaderAmong|TestClocksJump|TestRemovedNodeComes|TestUnknownNodeIsIgnored
+CHAOS_ONLY  := TestChaos$$|TestChaosBilling|TestChaosRetries|TestRetries|TestExpiry|TestGossip|TestBridge|TestLeaderAmong|TestClocksJump|TestRemovedNodeComes|TestUnknownNodeIsIgnored|TestWipedAndRotten
 CHAOS_ALSO  := TestSimPartialFailures|TestSimNoElectionWithoutFault|TestStrongReads|TestBurnRaces|TestEachPutIsOneVersion|TestWrongClockExpiresNoLock
 CHAOS_TESTS := $(CHAOS_ONLY)$(if $(CHAOS_ALSO),|$(CHAOS_ALSO))
 

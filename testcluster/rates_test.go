@@ -195,7 +195,7 @@ func TestSimRateWindows(t *testing.T) {
 // TestProcessRateWindows is [TestSimRateWindows] in real time with processes.
 func TestProcessRateWindows(t *testing.T) {
 	if !long() {
-		t.Skip("takes minutes: RINGBIN_CHAOS runs it")
+		t.Skip("takes minutes on an idle machine: RINGBIN_CHAOS=1 runs it")
 	}
 	p := processes.Start(t, processes.Build(t), 3, processes.Options{})
 	rateWindows{

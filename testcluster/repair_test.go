@@ -176,7 +176,7 @@ func TestLoneNodeReplacesItsDatabase(t *testing.T) {
 // itself and serves requests throughout.
 func TestWipedAndRotten(t *testing.T) {
 	testcluster.Parallel(t)
-	onlyInChaos(t) // it takes about a minute
+	onlyInChaos(t)
 	c := testcluster.Start(t, 3, testcluster.Options{Configure: func(_ int, cfg *node.Config) { cfg.RebuildKeep = time.Millisecond }})
 	_, key := c.Account(1_000_000)
 	contents := upload(t, c, key, 130)
