@@ -113,8 +113,9 @@ func TestBadPageOnOneNode(t *testing.T) {
 
 	p.Start(0)
 	p.WaitReady()
-	p.WaitFor("the journal", func() bool { return len(matches(t, p.Dir(0), "raft/raft.journal")) == 1 })
-	uploadSome(t, p, key, 800, 900)
+	waitForJournal(t, p)
+	fillMetadataBuffer(t, p)
+	uploadSome(t, p, key, 800, 900) // only the journal has these
 	p.Kill(0)
 	zeroUsedPages(t, p.Dir(0))
 	message := refusedStart(t, p, 0)

@@ -3,6 +3,8 @@
 package testcluster_test
 
 import (
+	"bytes"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -38,15 +40,35 @@ func TestSingleNodeKeepsTheWritesBehindDamage(t *testing.T) {
 	})
 }
 
+// waitForJournal returns the path of the first node's journal once it takes the entries. The file exists earlier, while
+// they still go to the database. Only an append changes it without changing its size.
+func waitForJournal(t *testing.T, p *processes.Cluster) (journal string) {
+	t.Helper()
+	journal = filepath.Join(p.Dir(0), datadir.Raft, "raft.journal")
+	grace := 90_000
+	p.WaitFor("an entry in the journal", func() bool {
+		before, errBefore := os.ReadFile(journal)
+		grace++
+		setGrace(t, p, grace)
+		after, errAfter := os.ReadFile(journal)
+		return errors.Join(errBefore, errAfter) == nil && len(before) == len(after) && !bytes.Equal(before, after)
+	})
+	return journal
+}
+
+// fillMetadataBuffer pushes the earlier writes out of the metadata's buffer, so that they outlive a kill.
+func fillMetadataBuffer(t *testing.T, p *processes.Cluster) {
+	t.Helper()
+	for grace := range 300 {
+		setGrace(t, p, 100_000+grace)
+	}
+}
+
 // recoverAfterHarm kills a node right after its last uploads, harms its journal, recovers it and reads all uploads.
 func recoverAfterHarm(t *testing.T, lastUploads int, harm func(journal string) error) {
 	t.Helper()
 	p := processes.Start(t, processes.Build(t), 1, processes.Options{})
-	journal := filepath.Join(p.Dir(0), datadir.Raft, "raft.journal")
-	p.WaitFor("the journal", func() bool {
-		_, err := os.Stat(journal)
-		return err == nil
-	})
+	journal := waitForJournal(t, p)
 
 	key := p.Account(100_000)
 	var cids []storage.CID
@@ -60,9 +82,7 @@ func recoverAfterHarm(t *testing.T, lastUploads int, harm func(journal string) e
 		}
 	}
 	upload(20)
-	for grace := range 300 { // these push the uploads out of the metadata's buffer
-		setGrace(t, p, 100_000+grace)
-	}
+	fillMetadataBuffer(t, p)
 	upload(lastUploads)
 	p.Kill(0)
 	if err := harm(journal); err != nil {
